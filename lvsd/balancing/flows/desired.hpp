@@ -33,7 +33,8 @@ struct FlowsSampled {
     flows::Request request{};  // with the targets that were sampled
     flows::Sample sample{};
     FlowServers servers{};
-    bool has_failed = false;  // the rest is empty
+    bool has_failed = false;             // the rest is empty
+    std::uint64_t received_packets = 0;  // by all interfaces of this host, while the sample ran
 };
 
 }  // namespace lvs::director

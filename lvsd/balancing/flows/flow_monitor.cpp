@@ -14,7 +14,8 @@ using namespace std::chrono_literals;
 constexpr Duration kSampleLength = 3s;
 constexpr Duration kLongSampleLength = 9s;  // while clients stall; it tells a slow response from a lost one
 constexpr Duration kBusyPause = 15s;
-constexpr std::uint64_t kBusyPackets = 15'000;  // for all targets together, within kSampleLength
+constexpr Duration kShortestSample = 10ms;
+constexpr double kBusyRate = 5'000;  // packets a second
 
 // A flood makes servers suspect all the time, and each new path check changes the kernel's table.
 constexpr Duration kBetweenSuspicions = 15s;
@@ -67,6 +68,12 @@ std::uint8_t fitting_sparsity(std::uint8_t sparsity, std::uint64_t packets, std:
     for (; packets > share && sparsity < flows::kMaxSparsity; packets /= 2)
         ++sparsity;
     return sparsity;
+}
+
+// All packets of the host count, because the filter also runs for those that no sample wants, such as media.
+bool is_busy(const FlowsSampled& sampled) {
+    const std::chrono::duration<double> length = std::max(sampled.sample.length, kShortestSample);
+    return static_cast<double>(sampled.received_packets) >= kBusyRate * length.count();
 }
 
 // Returns the server to which IPVS sends a flow for `address`, or null.
@@ -155,25 +162,21 @@ void FlowMonitor::on_sampled(Time now, const FlowsSampled& sampled) {
     add_evidence(now, attribute(sampled));
     judge(now);
     fit_to_budget(sampled.request, sampled.sample);
+    if (is_busy(sampled) && !has_stalled_clients()) next_sample_ += kBusyPause;
 }
 
 void FlowMonitor::fit_to_budget(const flows::Request& request, const flows::Sample& sample) {
-    const auto length = std::clamp<Duration>(sample.length, 10ms, kLongSampleLength);
-    const bool has_stalls = has_stalled_clients();
-    const auto next_length = has_stalls ? kLongSampleLength : kSampleLength;
+    const auto length = std::clamp<Duration>(sample.length, kShortestSample, kLongSampleLength);
+    const auto next_length = has_stalled_clients() ? kLongSampleLength : kSampleLength;
     const auto active = std::ranges::count_if(sample.packets, [](auto packets) { return packets != 0; });
     const auto share = flows::kMaxPackets / 2 / static_cast<std::size_t>(std::max<std::ptrdiff_t>(active, 1));
 
-    std::uint64_t all_packets = 0;
     for (std::size_t i = 0; i < sample.packets.size(); ++i) {
         const auto& [target, sparsity] = request.targets.at(i);
         const auto counted = std::min<std::uint64_t>(sample.packets[i], flows::kMaxPackets);
         const std::uint64_t packets = counted * next_length / length;
-        all_packets += packets << sparsity;
         if (watched_.contains(target)) watched_.at(target).sparsity = fitting_sparsity(sparsity, packets, share);
     }
-
-    if (all_packets >= kBusyPackets && !has_stalls) next_sample_ += kBusyPause;
 }
 
 // ---- the evidence -----------------------------------------------------------------------------------------

@@ -296,5 +296,22 @@ TEST(Flows, ABrokenHopIsNoticedWithin30SecondsAndNothingElseIs) {
     }
 }
 
+TEST(Flows, PacketsThatNoSampleWantsMakeADirectorBusy) {
+    const auto pauses_after = [](std::uint64_t received_packets) {
+        Rig rig("[virtual_service.s]\naddress = '192.0.2.10:80'\nforward = 'dr'\nservers = ['10.0.0.1']");
+        rig.wait(5s);
+
+        const auto request = std::exchange(rig.wanted_sample, std::nullopt).value();
+        const flows::Sample empty{.packets = {0}, .length = request.length};
+        rig.director.handle(rig.now,
+                            FlowsSampled{.request = request, .sample = empty, .received_packets = received_packets});
+        rig.wait(5s);
+        return !rig.wanted_sample;
+    };
+
+    EXPECT_FALSE(pauses_after(10'000));
+    EXPECT_TRUE(pauses_after(20'000));
+}
+
 }  // namespace
 }  // namespace lvs::director::flows_test

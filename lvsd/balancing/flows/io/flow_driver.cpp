@@ -2,12 +2,15 @@
 #include "lvsd/balancing/flows/io/flow_driver.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <ranges>
 #include <set>
 #include <utility>
 
 #include "ipvs/proc.hpp"
 #include "lvsd/balancing/flows/io/packet_socket.hpp"
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/interface_counters.hpp"
 #include "lvsd/base/io/lines.hpp"
 #include "lvsd/base/io/route.hpp"
 
@@ -24,6 +27,11 @@ void remove_foreign_targets(flows::Request& request) {
     LocalAddresses local;
     std::erase_if(request.targets,
                   [&local](const auto& entry) { return !local.contains(entry.target.address.address); });
+}
+
+std::uint64_t count_received_packets() {
+    const auto counts = read_interface_counters(InterfaceCounter::received_packets);
+    return std::ranges::fold_left(counts | std::views::values, std::uint64_t{0}, std::plus());
 }
 
 FlowServers find_servers(const FlowsSampled& sampled) {
@@ -80,6 +88,7 @@ void FlowDriver::send_request() {
         std::vector<Fd> fds;
         fds.push_back(*std::move(socket));
         worker_.send(wanted_->request, std::move(fds));
+        received_before_ = count_received_packets();
         deadline_.start(kLongestSample, [this] { on_deadline(); });
     } else if (socket.error().code == std::errc::operation_not_permitted) {
         finish({});
@@ -97,6 +106,9 @@ Result<void> FlowDriver::on_sample(flows::Sample& sample) {
     FlowsSampled sampled{std::move(wanted_->request), std::move(sample)};
     wanted_.reset();
     failures_ = 0;
+
+    // The sum falls if an interface has gone.
+    sampled.received_packets = std::max(count_received_packets(), received_before_) - received_before_;
 
     if (!needs_servers) {
         finish(std::move(sampled));

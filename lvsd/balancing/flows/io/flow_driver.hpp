@@ -44,6 +44,7 @@ private:
     Timer deadline_;
     bool is_started_ = false;
     std::optional<SampleFlows> wanted_;  // until the worker has answered
+    std::uint64_t received_before_ = 0;  // the packets of all interfaces, when that sample began
     unsigned failures_ = 0;              // in a row
     std::string last_failure_;
 };

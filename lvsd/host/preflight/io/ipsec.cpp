@@ -9,6 +9,7 @@
 
 #include <cstring>
 
+#include "lvsd/base/io/interface_counters.hpp"
 #include "lvsd/base/io/netlink.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/text.hpp"
@@ -33,20 +34,6 @@ bool has_ipsec_policies() {
 Prefix prefix_of(const xfrm_address_t& address, std::uint8_t length, std::uint16_t family) {
     const std::size_t size = family == AF_INET ? sizeof address.a4 : sizeof address.a6;
     return {IpAddress::from_bytes({address.in6.s6_addr, size}), length};
-}
-
-// A line of /proc/net/dev has a name, eight counters for receiving, and then the bytes, packets and errors of sending.
-std::map<std::string, std::uint64_t> read_transmit_errors() {
-    constexpr std::size_t kErrorsColumn = 11;
-    const auto devices = read_file("/proc/net/dev").value_or("");
-
-    std::map<std::string, std::uint64_t> errors;
-    for (const auto line : lines_of(devices)) {
-        const auto words = split_words(line, " :");
-        const auto count = words.size() > kErrorsColumn ? parse_number(words[kErrorsColumn]) : std::nullopt;
-        if (count) errors.emplace(words[0], *count);
-    }
-    return errors;
 }
 
 }  // namespace
@@ -82,7 +69,8 @@ IpsecDrops read_ipsec_drops() {
         if (words.size() != 2) continue;
 
         if (words[0] == "XfrmInNoStates") drops.inbound = parse_number(words[1]).value_or(0);
-        if (words[0] == "XfrmOutNoStates" && words[1] != "0") drops.outbound = read_transmit_errors();
+        if (words[0] == "XfrmOutNoStates" && words[1] != "0")
+            drops.outbound = read_interface_counters(InterfaceCounter::transmit_errors);
     }
     return drops;
 }
