@@ -70,6 +70,13 @@ std::pair<Fields, std::string> match_of(const ServiceKey& key) {
             fmt::format("{} . {}", to_string(at.address), at.port)};
 }
 
+std::vector<AddressKey> address_keys(const std::set<ServiceKey>& services) {
+    std::vector<AddressKey> keys;
+    for (const auto& service : services)
+        if (const auto* key = std::get_if<AddressKey>(&service)) keys.push_back(*key);
+    return keys;
+}
+
 // The virtual addresses by family.
 std::map<std::string_view, std::set<std::string>> addresses_of(const SourceNat& desired) {
     std::map<std::string_view, std::set<std::string>> out;
@@ -138,10 +145,6 @@ std::string dispatch(const SourceNat& desired, NamedSets& named, auto chain_of, 
         const auto [fields, values] = match_of(service);
         last_rules[fields].push_back(values);
     }
-    for (const auto mark : desired.marks_for_any_server) {
-        const auto [fields, values] = match_of(FwmarkKey{.mark = mark});
-        last_rules[fields].push_back(values);
-    }
 
     std::string text;
     for (const auto& [fields, elements] : rules)
@@ -196,7 +199,7 @@ std::string admission_chains(const SourceNat& desired, NamedSets& named) {
         // In reverse order, a mark comes first and all ports of an address last, as in IPVS.
         rules.insert(0, fmt::format("{} ct timeout set \"{}\" return\n", named.set(fields, {values}), name));
     }
-    for (const auto& service : desired.for_any_server) {  // one port does not inherit from the service for all ports
+    for (const auto& service : address_keys(desired.for_any_server)) {  // a port inherits nothing from port 0
         const AddressKey all{service.protocol, {service.address.address, 0}};
         if (!desired.udp_timeouts.contains(all) || desired.udp_timeouts.contains(service)) continue;
         const auto [fields, values] = match_of(service);
@@ -220,7 +223,7 @@ chain first_packet {{
 // server: for a forgotten connection, the director must answer with a reset.
 std::string invalid_chains(const SourceNat& desired) {
     std::map<std::string, std::vector<std::string>> services;  // by family
-    for (const auto& [protocol, at] : desired.for_any_server)
+    for (const auto& [protocol, at] : address_keys(desired.for_any_server))
         if (protocol == Protocol::tcp)
             services[std::string(nft_family(at.address.family()))].push_back(
                 fmt::format("{} . {}", to_string(at.address), at.port));

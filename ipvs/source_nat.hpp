@@ -25,8 +25,7 @@ struct SourceNat {
     std::map<std::pair<ServiceKey, IpAddress>, std::vector<IpAddress>> sources{};
     // These services masquerade if `sources` lacks the server. That happens because a reload changes IPVS and nftables
     // at different moments, and because a removed server can get connections while it drains. No key has the port 0.
-    std::set<AddressKey> for_any_server{};
-    std::set<std::uint32_t> marks_for_any_server{};  // likewise, for the ranges that these marks stand for
+    std::set<ServiceKey> for_any_server{};
     // How long a silent UDP flow keeps its port. Other services: 30 s, or 300 s once the flow has lasted 2 s.
     std::map<ServiceKey, std::chrono::seconds> udp_timeouts{};
     friend bool operator==(const SourceNat&, const SourceNat&) = default;

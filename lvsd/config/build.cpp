@@ -385,14 +385,8 @@ private:
         const auto* virtual_address = service.service.first_address();
         if (with_port) out.server.address = *with_port;
         if (without) out.server.address = {*without, virtual_address ? virtual_address->port : std::uint16_t{0}};
-        out.server.follows_port = without && ports_differ(service.service);
+        out.server.follows_port = without && service.service.has_port_besides(out.server.address.port);
         out.address_known = (with_port || without) && service.match_known;
-    }
-
-    static bool ports_differ(const VirtualService& service) {
-        return std::ranges::any_of(service.ports, [&service](const model::VirtualPorts& each) {
-            return each.is_range() || each.first.port != service.first_address()->port;
-        });
     }
 
     ServerGroups groups_;

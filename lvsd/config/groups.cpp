@@ -49,9 +49,28 @@ void warn_of_unshared_sessions(const Draft& draft, Report& report) {
     }
 }
 
+// The first user of each group with `persistence`, for each IP version.
+class FirstUsers {
+public:
+    struct User {
+        std::set<ServerReference> servers;
+        std::string service;
+        Place place;
+    };
+
+    // Returns the first user of the group if it has other servers than `user`, or else null.
+    const User* add(const ServerGroup& group, Family family, const User& user) {
+        const auto& first = users_.try_emplace({group.name, family}, user).first->second;
+        return first.servers != user.servers ? &first : nullptr;
+    }
+
+private:
+    std::map<std::pair<std::string, Family>, User> users_;
+};
+
 // In IPVS, the first user of a group chooses the server of each session.
 void warn_of_unshared_servers(const Draft& draft, Report& report) {
-    std::map<std::pair<std::string, Family>, std::pair<std::set<ServerReference>, std::string>> first_users;
+    FirstUsers first_users;
     for (const auto& each : draft.services) {
         const auto& service = each.service;
         if (!service.runs_on(Planes::ipvs) || !service.group.persistence) continue;
@@ -60,13 +79,11 @@ void warn_of_unshared_servers(const Draft& draft, Report& report) {
         for (const auto& server : each.servers)
             hosts.emplace(server.server.host, Endpoint{server.server.address.address, 0});
 
-        const std::pair key(service.group.name, service.family);
-        const auto& [first_hosts, first_name] = first_users.try_emplace(key, hosts, service.name).first->second;
-        if (hosts != first_hosts)
-            report.warn(each.fields.place_of("groups"),
-                        fmt::format("[server_group.{}] has `persistence`, so sessions use only servers that "
-                                    "[virtual_service.{}] has, too; write all servers into the group",
-                                    service.group.name, first_name));
+        const auto place = each.fields.place_of("groups");
+        if (const auto* first = first_users.add(service.group, service.family, {hosts, service.name, place}))
+            report.warn(place, fmt::format("[server_group.{}] has `persistence`, so sessions use only servers that "
+                                           "[virtual_service.{}] has, too; write all servers into the group",
+                                           service.group.name, first->service));
     }
 }
 
@@ -113,15 +130,15 @@ void validate_groups(const Draft& draft, Report& report) {
     warn_of_unshared_servers(draft, report);
 
     using Servers = std::set<ServerReference>;
-    std::map<std::pair<std::string, Family>, std::pair<Servers, Place>> first_users;
+    FirstUsers first_users;
     for (const auto& each : draft.services) {
         const auto& service = each.service;
         const auto compare = [&](const ServerGroup& group, const Servers& servers, Place place) {
-            const auto& first = first_users.try_emplace({group.name, service.family}, servers, place).first->second;
-            if (first.first == servers) return;
+            const auto* first = first_users.add(group, service.family, {servers, service.name, place});
+            if (first == nullptr) return;
             report.add(place, fmt::format("[server_group.{}] has `persistence`, but other servers here than on {}; "
                                           "write all servers into the group, each with its port",
-                                          group.name, report.where(first.second, place)));
+                                          group.name, report.where(first->place, place)));
         };
 
         if (service.group.persistence && service.runs_on(Planes::proxy)) {

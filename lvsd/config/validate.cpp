@@ -402,7 +402,8 @@ private:
         const auto* endpoint = service.first_address();
         const std::uint16_t expected = endpoint ? endpoint->port : std::uint16_t{0};
         const auto port = server.address.port;
-        if (!is_nat(server.forward) && has_other_port(service, port) && !server.follows_port) {
+        const bool maps_ports = count_ports(service) > 1 && service.has_port_besides(port) && !server.follows_port;
+        if (!is_nat(server.forward) && maps_ports) {
             report_.add(place, fmt::format("forward \"{}\" cannot change the port to {}, expected an address "
                                            "without port",
                                            to_string(server.forward), port));
@@ -415,13 +416,6 @@ private:
                             expected == 0 ? "an address without port" : fmt::format("port {} or none", expected)));
         else if (port == 0 && expected != 0)
             report_.add(place, "a server cannot have port 0, expected a port from 1 to 65535 or none");
-    }
-
-    static bool has_other_port(const VirtualService& service, std::uint16_t port) {
-        const auto is_other = [port](const model::VirtualPorts& each) {
-            return each.is_range() || each.first.port != port;
-        };
-        return count_ports(service) > 1 && std::ranges::any_of(service.ports, is_other);
     }
 
     void check_ports(const std::vector<CheckDraft>& checks) {

@@ -225,13 +225,12 @@ private:
     void add_rule_for_any_server(const model::VirtualService& service) {
         bool is_all = !service.servers.empty();
         with_each_server(service, [&is_all](const auto& server) { is_all &= server.forward == Forward::fullnat; });
-        if (!is_all) return;
+        if (!is_all || service.fwmark) return;
 
-        if (service.port_set.mark) out_.source_nat.marks_for_any_server.insert(service.port_set.mark->value());
-        for (const auto& key : engine::service_keys(service))
-            if (const auto* address = std::get_if<ipvs::AddressKey>(&key);
-                address != nullptr && address->address.port != 0)
-                out_.source_nat.for_any_server.insert(*address);
+        for (const auto& key : engine::service_keys(service)) {
+            const auto* entry = std::get_if<ipvs::AddressKey>(&key);
+            if (entry == nullptr || entry->address.port != 0) out_.source_nat.for_any_server.insert(key);
+        }
     }
 
     void add_limit(const model::VirtualService& service, FullNatLimit limit, const std::string& text) {

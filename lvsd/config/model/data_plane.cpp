@@ -69,8 +69,7 @@ DataPlane with_stock_module(const DataPlane& plane) {
 }
 
 bool suits_proxy(const VirtualService& service) {
-    const auto has_all_ports = [](const VirtualPorts& each) { return each.first.port == 0; };
-    return service.has_only(Protocol::tcp) && std::ranges::none_of(service.ports, has_all_ports) &&
+    return service.has_only(Protocol::tcp) && std::ranges::none_of(service.ports, &VirtualPorts::is_all_ports) &&
            count_ports(service) <= kMaxEntries;
 }
 

@@ -226,6 +226,11 @@ struct VirtualService {
         return !ports.empty() && std::ranges::all_of(ports, is_it);
     }
 
+    [[nodiscard]] bool has_port_besides(std::uint16_t port) const {
+        const auto is_other = [port](const VirtualPorts& each) { return each.is_range() || each.first.port != port; };
+        return std::ranges::any_of(ports, is_other);
+    }
+
     [[nodiscard]] bool has_range() const { return std::ranges::any_of(ports, &VirtualPorts::is_range); }
     [[nodiscard]] bool ends_tls() const { return acme || !certificates.empty(); }
     friend bool operator==(const VirtualService&, const VirtualService&) = default;

@@ -3,9 +3,19 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "lvsd/config/model/model.hpp"
 
 namespace lvs::model {
+
+std::size_t count_common_ports(const VirtualPorts& one, const VirtualPorts& other) {
+    if (one.protocol != other.protocol || one.first.address != other.first.address) return 0;
+
+    const auto first = std::max(one.first.port, other.first.port);
+    const auto last = std::min(one.last(), other.last());
+    return first <= last ? last - first + 1U : 0U;
+}
 
 std::string to_string(const VirtualPorts& ports, Protocol usual) {
     auto text = lvs::to_string(ports.first);

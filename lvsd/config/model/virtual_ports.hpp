@@ -27,7 +27,9 @@ struct VirtualPorts {
     std::uint16_t last_port = 0;  // above the first one; 0: this is no range
 
     [[nodiscard]] bool is_range() const { return last_port != 0; }
-    [[nodiscard]] std::size_t size() const { return is_range() ? last_port - first.port + 1U : 1U; }
+    [[nodiscard]] bool is_all_ports() const { return first.port == 0; }
+    [[nodiscard]] std::uint16_t last() const { return is_range() ? last_port : first.port; }
+    [[nodiscard]] std::size_t size() const { return last() - first.port + 1U; }
 
     // Whether this address and port are among these. Port 0 is only equal to itself.
     [[nodiscard]] bool contains(Protocol of, const Endpoint& at) const {
@@ -37,6 +39,9 @@ struct VirtualPorts {
 
     friend auto operator<=>(const VirtualPorts&, const VirtualPorts&) = default;
 };
+
+// Returns the number of ports that both have. Port 0 is only equal to itself.
+[[nodiscard]] std::size_t count_common_ports(const VirtualPorts& one, const VirtualPorts& other);
 
 // Returns the text of `addresses`, such as "192.0.2.10:10000-20000/udp". It leaves the protocol out if that is `usual`.
 [[nodiscard]] std::string to_string(const VirtualPorts& ports, Protocol usual);
