@@ -40,7 +40,7 @@ enum {
 	/* Above everything a client can see in the uapi flags. */
 	LVS_CONN_REFUSED = 1U << 23,	/* the server refused; the next packet goes to another */
 	LVS_CONN_EXTRA = 1U << 17,	/* embedded in a struct lvs_extra */
-	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control; or see lvs_source_clash() */
+	LVS_CONN_RELATED = 1U << 18,	/* opened for another connection, its @control, or by the server; or see lvs_source_clash() */
 	LVS_CONN_UNCONFIRMED = 1U << 21,	/* from a record without authentication: sync/sync.h */
 	LVS_CONN_LATE = 1U << 19,	/* embedded in a struct lvs_shifted */
 	LVS_CONN_YOUNG = 1U << 20,	/* not synchronised until established for a second */

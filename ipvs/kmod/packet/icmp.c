@@ -472,6 +472,9 @@ unsigned int lvs_icmp(struct lvs_ctx *x)
 			      p->sport);
 	if (cp && (lvs_conn_lacks_mark(cp, x->skb->mark) || (READ_ONCE(cp->flags) & LVS_CONN_FULLNAT && !lvs_fullnat_is_here(cp))))
 		return NF_ACCEPT;
+	/* An error about a bypass connection is on its way already. */
+	if (cp && !cp->dest && x->hook == NF_INET_FORWARD)
+		return NF_ACCEPT;
 	if (!cp) {
 		cp = lvs_icmp_schedule(x, p, &verdict);
 		if (!cp && verdict != NF_ACCEPT)

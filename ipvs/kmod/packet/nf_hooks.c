@@ -328,10 +328,8 @@ static unsigned int lvs_only_reply(struct lvs_ctx *x)
 		return lvs_reply(x, cp);
 	if (lvs_more_is_known(x->ns) && lvs_is_expected(x, &verdict))
 		return verdict;
-	if (unlikely(READ_ONCE(x->ns->n_server_first)))
-		cp = lvs_server_first(x);
-	if (cp)
-		return lvs_reply(x, cp);
+	if (unlikely(READ_ONCE(x->ns->n_server_first)) && lvs_server_first(x, &verdict))
+		return verdict;
 	if (unlikely(lvs_is_stray(x))) {
 		lvs_icmp_unreach(x);
 		return lvs_drop(x, SKB_DROP_REASON_NO_SOCKET);

@@ -199,6 +199,9 @@ unsigned int lvs_reply(struct lvs_ctx *x, struct lvs_conn *cp)
 	lvs_count_out(cp->dest, skb->len);
 	if ((flags & IP_VS_CONN_F_FWD_MASK) != IP_VS_CONN_F_MASQ) {
 		lvs_conn_packet(x, cp, LVS_DIR_OUT);
+		/* A bypass connection may have NAT by the firewall, which needs its conntrack entry. */
+		if (!cp->dest)
+			return NF_ACCEPT;
 		skb->ipvs_property = 1;
 		lvs_untrack(skb, cp);
 		return NF_ACCEPT;

@@ -181,31 +181,33 @@ static bool lvs_dest_may_send_first(const struct lvs_dest *dest, __be16 sport)
 {
 	const struct lvs_service *svc = rcu_dereference(dest->svc);
 
-	if (!svc || !(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SERVER_FIRST) || !svc->key.port || rcu_access_pointer(dest->sources))
+	if (!svc || !(READ_ONCE(svc->flags) & LVSD_IPVS_SVC_F_SERVER_FIRST) || !svc->key.port)
 		return false;
 	return lvs_dest_follows_range(dest) ? lvs_dest_has_vport(dest, sport) : dest->server.port == sport;
 }
 
-static struct lvs_dest *lvs_real_find_sender_at(struct lvs_netns *ns, const struct lvs_pkt *p, __be16 port)
+/* @filed: the port under which ns->real has the server. */
+static struct lvs_dest *lvs_real_find_sender_at(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port,
+						__be16 filed)
 {
-	u32 hash = lvs_real_hash(ns, p->af, p->proto, p->saddr.ip6, port);
+	u32 hash = lvs_real_hash(ns, af, proto, addr, filed);
 	const struct lvs_buckets *b;
 	struct lvs_node *n;
 
 	for (n = lvs_htable_first(&ns->real, hash, &b); n; n = lvs_htable_next(n, hash, &b)) {
 		struct lvs_dest *d = container_of(n, struct lvs_dest, real);
 
-		if (lvs_real_is(d, p->af, p->proto, p->saddr.ip6, port) && lvs_dest_may_send_first(d, p->sport))
+		if (lvs_real_is(d, af, proto, addr, filed) && lvs_dest_may_send_first(d, port))
 			return d;
 	}
 	return NULL;
 }
 
-struct lvs_dest *lvs_real_find_sender(struct lvs_netns *ns, const struct lvs_pkt *p)
+struct lvs_dest *lvs_real_find_sender(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port)
 {
 	lvs_assert_rcu();
 
-	return p->sport ? lvs_real_find_sender_at(ns, p, p->sport) ?: lvs_real_find_sender_at(ns, p, 0) : NULL;
+	return lvs_real_find_sender_at(ns, af, proto, addr, port, port) ?: lvs_real_find_sender_at(ns, af, proto, addr, port, 0);
 }
 
 /* Only servers behind NAT send their replies through the director. */

@@ -56,8 +56,8 @@ void lvs_trash_flush(struct lvs_netns *ns);	/* when no connection is left */
 bool lvs_real_exists(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
 /* [rcu] Does @p go from a server with lvs_dest_is_all_active() to one of its source addresses? */
 bool lvs_real_answers_all_active(struct lvs_netns *ns, const struct lvs_pkt *p);
-/* [rcu] The server that has sent @p from a port of a service with LVSD_IPVS_SVC_F_SERVER_FIRST; or NULL.  It has plain NAT. */
-struct lvs_dest *lvs_real_find_sender(struct lvs_netns *ns, const struct lvs_pkt *p);
+/* [rcu] The server that may begin flows from this port, by LVSD_IPVS_SVC_F_SERVER_FIRST; or NULL.  @port is not 0. */
+struct lvs_dest *lvs_real_find_sender(struct lvs_netns *ns, u16 af, u8 proto, const __be32 *addr, __be16 port);
 /*
  * [rcu] The server of @svc that has the address of @dest; or NULL.  It has the port of @dest, or else each of the two has the
  * port of its service.

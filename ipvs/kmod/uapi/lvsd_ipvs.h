@@ -350,7 +350,7 @@ struct lvsd_ipvs_permit {		/* the connections that it covers */
 #define LVSD_IPVS_SVC_F_SESSIONS 0x00800000
 /* A UDP flow and its template are synchronised with the first datagram.  Without the flag, single queries are not. */
 #define LVSD_IPVS_SVC_F_SYNC_FLOWS 0x00400000
-/* With NAT, a server may begin a UDP flow from a port of the service.  It leaves from the virtual address. */
+/* With NAT and full NAT, a server may begin a flow of UDP or TCP from a port of the service.  It leaves from the virtual address. */
 #define LVSD_IPVS_SVC_F_SERVER_FIRST 0x00200000
 
 /* Further attributes in the nest of a service, behind IPVS_SVC_ATTR_*; the kernel's own module ignores them. */

@@ -29,12 +29,21 @@ std::uint32_t v4_mask(std::uint8_t prefix) {
     return prefix == 0 ? 0 : ~std::uint32_t{0} << (32U - prefix);
 }
 
-// A single port is left out, because its servers may also answer clients that ask them directly. With several virtual
-// addresses, the flows leave from the first of their family.
+// With several virtual addresses, the flows leave from the first of their family.
 bool lets_servers_send_first(const model::VirtualService& service, const ipvs::AddressKey& key) {
     const auto& address = key.address.address;
-    return key.protocol == model::Protocol::udp && address == service.first_ports(address.family())->first.address &&
-           count_ports(service) > 1 && model::has_lasting_flows(service) && !service.one_packet;
+    const bool is_first_address = address == service.first_ports(address.family())->first.address;
+    if (!is_first_address || service.one_packet || key.protocol == model::Protocol::sctp) return false;
+
+    // Any outgoing connection of a server may get a port of a range by chance.
+    const bool is_listed = std::ranges::contains(service.ports, model::VirtualPorts{key.address, key.protocol});
+    if (!is_listed) return key.protocol == model::Protocol::udp;
+
+    // From a listed port a server also asks its own upstream servers, as with NTP or a SIP trunk. Their answers must arrive.
+    const auto& allowed = service.proxy.rules.allow;
+    const auto has_all = [&address](const Prefix& each) { return each.length == 0 && contains(each, address); };
+    const bool allows_all = !allowed.is_given() || std::ranges::any_of(allowed.sorted, has_all);
+    return allows_all && !model::has_single_queries(service);
 }
 
 void add_port_set(const model::VirtualService& service, const ipvs::ServiceMatch& entry,

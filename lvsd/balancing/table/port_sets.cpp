@@ -15,18 +15,14 @@ constexpr std::uint16_t kFtpPort = 21;
 
 // A persistence engine finds its key only in the datagrams of its own protocol. Port 0 has no entry to share.
 bool may_share_sessions(const model::VirtualService& service) {
-    const auto has_all_ports = [](const model::VirtualPorts& each) { return each.first.port == 0; };
     return service.runs_on(model::Planes::ipvs) && service.persistence && service.persistence_engine.empty() &&
-           !service.ports.empty() && std::ranges::none_of(service.ports, has_all_ports);
+           !service.ports.empty() && std::ranges::none_of(service.ports, &model::VirtualPorts::is_all_ports);
 }
 
 // With a mark and `persistence`, IPVS never changes the port of a packet.
 bool servers_use_virtual_ports(const model::VirtualService& service) {
     const auto uses_them = [&service](const model::RealServer& server) {
-        const auto is_own = [&server](const model::VirtualPorts& each) {
-            return !each.is_range() && each.first.port == server.address.port;
-        };
-        return server.follows_port || std::ranges::all_of(service.ports, is_own);
+        return server.follows_port || !service.has_port_besides(server.address.port);
     };
     return std::ranges::all_of(service.servers, uses_them) &&
            (!service.sorry_server || uses_them(*service.sorry_server));
@@ -52,9 +48,8 @@ std::string_view why_no_mark(const model::VirtualService& service) {
 }  // namespace
 
 bool is_port_set(const model::VirtualService& service) {
-    const bool has_several = service.has_range() || (service.ports.size() > 1 && service.persistence);
-    const bool may_send_first = service.ports.size() > 1 && service.has(model::Protocol::udp);
-    return service.runs_on(model::Planes::ipvs) && (has_several || may_send_first || service.group.persistence);
+    const bool may_send_first = count_ports(service) > 1 || service.has(model::Protocol::udp);
+    return service.runs_on(model::Planes::ipvs) && (may_send_first || service.group.persistence);
 }
 
 std::string_view PortSets::resolve(model::VirtualService& service) const {

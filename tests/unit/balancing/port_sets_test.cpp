@@ -57,10 +57,21 @@ protected:
 
 TEST_F(PortSetTest, OurModuleTakesRangesAndSharesSessions) {
     EXPECT_THAT(entries(file("voice", kVoice, kPersistent)),
-                testing::ElementsAre("TCP 192.0.2.10:5060",
+                testing::ElementsAre("TCP 192.0.2.10:5060, server first",
                                      "UDP 192.0.2.10:5060, sessions of TCP 192.0.2.10:5060, server first",
                                      "UDP 192.0.2.10:10000-20000, sessions of TCP 192.0.2.10:5060, server first"));
     EXPECT_THAT(port_marks_of(config_).sets, testing::IsEmpty());
+}
+
+TEST_F(PortSetTest, AServerKeepsItsAddressTowardsItsUpstreamServers) {
+    const auto* sip = "'192.0.2.10:5060/udp'";
+    EXPECT_THAT(entries(file("sip", sip)), testing::ElementsAre("UDP 192.0.2.10:5060, server first"));
+    EXPECT_THAT(entries(file("sip", sip, "allow = ['0.0.0.0/0']")),
+                testing::ElementsAre("UDP 192.0.2.10:5060, server first"));
+
+    EXPECT_THAT(entries(file("sip", sip, "allow = ['10.0.0.0/8']")), testing::ElementsAre("UDP 192.0.2.10:5060"));
+    EXPECT_THAT(entries(file("ntp", "'192.0.2.10:123/udp'")), testing::ElementsAre("UDP 192.0.2.10:123"));
+    EXPECT_THAT(entries(file("ftp", "'192.0.2.10:30000-60000'")), testing::ElementsAre("TCP 192.0.2.10:30000-60000"));
 }
 
 TEST_F(PortSetTest, TheUsersOfAGroupShareSessions) {
@@ -68,7 +79,8 @@ TEST_F(PortSetTest, TheUsersOfAGroupShareSessions) {
                       file("h2", "'192.0.2.10:443'", "groups = ['web']") +
                       file("h3", "'192.0.2.10:443/udp'", "groups = ['web']");
     EXPECT_THAT(entries(text),
-                testing::ElementsAre("TCP 192.0.2.10:443", "UDP 192.0.2.10:443, sessions of TCP 192.0.2.10:443"));
+                testing::ElementsAre("TCP 192.0.2.10:443, server first",
+                                     "UDP 192.0.2.10:443, sessions of TCP 192.0.2.10:443, server first"));
 
     use_stock_module();
     EXPECT_THAT(entries(text), testing::ElementsAre("TCP 192.0.2.10:443", "UDP 192.0.2.10:443"));
@@ -131,11 +143,11 @@ TEST_F(PortSetTest, NoTwoSetsGetOneMark) {
 TEST_F(PortSetTest, EachFamilyHasItsOwnSessionsAndNeedsItsOwnServers) {
     const auto* addresses = "'192.0.2.10:443', '192.0.2.10:443/udp', '[2001:db8::10]:443', '[2001:db8::10]:443/udp'";
     const auto* both = "10.0.0.11', 'fd00::11";
-    EXPECT_THAT(
-        entries(file("web", addresses, kPersistent, both)),
-        testing::ElementsAre("TCP 192.0.2.10:443", "UDP 192.0.2.10:443, sessions of TCP 192.0.2.10:443, server first",
-                             "TCP [2001:db8::10]:443",
-                             "UDP [2001:db8::10]:443, sessions of TCP [2001:db8::10]:443, server first"));
+    EXPECT_THAT(entries(file("web", addresses, kPersistent, both)),
+                testing::ElementsAre("TCP 192.0.2.10:443, server first",
+                                     "UDP 192.0.2.10:443, sessions of TCP 192.0.2.10:443, server first",
+                                     "TCP [2001:db8::10]:443, server first",
+                                     "UDP [2001:db8::10]:443, sessions of TCP [2001:db8::10]:443, server first"));
 
     EXPECT_THAT(errors(file("web", addresses)), testing::HasSubstr("has an IPv6 address, but no server is IPv6"));
     EXPECT_THAT(errors(file("web", addresses, "sorry_server = '10.0.0.9'", both)),
