@@ -76,7 +76,7 @@ void ClientLists::run(Time now, const Call& call, const dbus::ListClients& comma
     CountClients count{.seed = replica_.random()};
     for (const auto* service : engine_.service_list()) {
         const auto name = hash_of(counted_name(*service->config));
-        for (const auto& [key, last_port] : engine::service_matches(*service->config, service->keys)) {
+        for (const auto& [key, last_port] : engine::service_matches(*service->config, service->configured_keys())) {
             if (!engine_.desired().contains(key)) continue;
 
             const auto* address = std::get_if<ipvs::AddressKey>(&key);

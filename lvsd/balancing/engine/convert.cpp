@@ -85,18 +85,6 @@ std::vector<ipvs::ServiceMatch> service_matches(const model::VirtualService& ser
     return matches;
 }
 
-const model::VirtualService* service_with_range(const model::Config& config, const ipvs::ServiceKey& key) {
-    const auto* entry = std::get_if<ipvs::AddressKey>(&key);
-    if (entry == nullptr) return nullptr;
-
-    for (const auto& service : config.services)
-        for (const auto& ports : service.ports)
-            if (ports.is_range() && ports.contains(entry->protocol, entry->address) &&
-                service.runs_on(model::Planes::ipvs))
-                return &service;
-    return nullptr;
-}
-
 ipvs::ServiceSettings service_settings(const model::VirtualService& service, const ipvs::ServiceMatch& entry) {
     const auto family = ipvs::family_of(entry.key);
     const bool v4 = family == Family::ipv4;

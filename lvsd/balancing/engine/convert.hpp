@@ -13,12 +13,9 @@ namespace lvs::engine {
 // Returns the IPVS key of each of model::entries_of() the service, and then that of its mark or of PortSet::mark.
 [[nodiscard]] std::vector<ipvs::ServiceKey> service_keys(const model::VirtualService& service);
 
-// Returns the packets that the service takes under each of these keys, which must be among its service_keys().
+// Returns the packets that the service takes under each of these keys. Only one of its service_keys() can have a range.
 [[nodiscard]] std::vector<ipvs::ServiceMatch> service_matches(const model::VirtualService& service,
                                                               const std::vector<ipvs::ServiceKey>& keys);
-
-// Returns the service in IPVS whose range contains the port of this key, or null. A range comes before any other entry.
-[[nodiscard]] const model::VirtualService* service_with_range(const model::Config& config, const ipvs::ServiceKey& key);
 
 // Returns the scheduler, the flags and the persistence for one of the service's entries in IPVS. A service in lvsd-proxy
 // gets the settings for late binding, with the scheduler "none".

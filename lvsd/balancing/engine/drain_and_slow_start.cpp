@@ -72,6 +72,11 @@ ipvs::DestKey dest_key(const ipvs::ServiceKey& key, const ServerStatus& server) 
     return {{server.address.address, of != nullptr ? of->address.port : std::uint16_t{0}}};
 }
 
+bool is_same_dest(const ServiceStatus& service, const ServerStatus& one, const ServerStatus& other) {
+    const auto has_one_key = [&](const ipvs::ServiceKey& key) { return dest_key(key, one) == dest_key(key, other); };
+    return service.config->runs_on(model::Planes::ipvs) && std::ranges::all_of(service.keys, has_one_key);
+}
+
 void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<Time> deadline) {
     status.drain = DrainStatus{now, deadline, std::nullopt};
     server.sessions = {.last_request = now};
@@ -177,6 +182,7 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
             if (!quiet) server.quiet_since.reset();
             if (quiet && !server.quiet_since) server.quiet_since = now;
         }
+        release_superseded(*service, table);
         reselect(now, *service, out);
     }
 }
@@ -309,7 +315,7 @@ void Engine::Impl::settle(Time now, Service& service) {
     service.due = next_due(now, service);
     if (service.due) timers.emplace(std::pair(*service.due, service.serial), &service);
 
-    bool has_drain = false;
+    bool has_drain = !service.status.superseded.empty();
     for (std::size_t i = 0; i < service.servers.size(); ++i)
         has_drain = has_drain || is_draining(service.status.servers[i], service.servers[i]);
     if (has_drain)

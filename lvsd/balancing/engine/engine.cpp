@@ -262,12 +262,24 @@ std::size_t Engine::service_position(const std::string& service) const {
 }
 
 std::vector<KnownService> Engine::known_services() const {
-    std::vector<KnownService> out;
-    for (const auto* service : service_list())
-        out.push_back({{service->config->name, service->keys},
-                       outlives_removal(*service->config) ? service->config->drain_timeout : Duration{},
-                       service->is_leaving});
-    return out;
+    return impl_->known_services();
+}
+
+std::vector<KnownService> Engine::Impl::known_services() const {
+    std::vector<KnownService> known;
+    for (const auto* list : {&services, &leaving})
+        for (const auto& service : *list) {
+            const auto& status = service->status;
+            auto& each = known.emplace_back(KnownService{
+                .identity = {status.config->name, status.keys},
+                .drain_timeout = outlives_removal(*status.config) ? status.config->drain_timeout : Duration{},
+                .is_leaving = status.is_leaving});
+
+            for (const auto& key : status.keys)
+                if (const auto range = ranges.find(key); range != ranges.end())
+                    each.ranges.push_back({key, range->second});
+        }
+    return known;
 }
 
 std::vector<const ServiceStatus*> Engine::service_list() const {

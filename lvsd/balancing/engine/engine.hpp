@@ -66,6 +66,10 @@
 // these only find nobody listening, a port that takes connections is enough. A port that is down leaves its own entry as
 // a failed server would, unless it is down on all servers in use. Ranges follow the server.
 //
+// Superseded. An entry is known by its first port or its mark, so a reload can replace it although its ports are still
+// served. It then stays with its service, or else with another that has one of them, with weight 0 and without a deadline, until its connections
+// have ended. These follow the health and the drains of their servers like any others.
+//
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
 // active, so a backup knows the health of the servers when it takes over.
@@ -99,7 +103,7 @@
 // timers), overrides.cpp and override_plan.cpp (overrides), ejection.cpp (failed connections), convert.cpp (IPVS keys
 // and settings), choice.cpp (`select = "one"`), pools.cpp (quorum and tiers of pools), findings.cpp (roles, sessions),
 // fitness.cpp (stopgaps), positions.cpp (histories and lag of databases), returns.cpp (servers that return),
-// path_checks.cpp, ports.cpp (the health of each listed port).
+// path_checks.cpp, ports.cpp (the health of each listed port), superseded.cpp.
 //
 // Owner: the director.
 #pragma once
@@ -197,7 +201,8 @@ using ServiceIdentity = model::Identity<ipvs::ServiceKey>;
 struct KnownService {
     ServiceIdentity identity;
     Duration drain_timeout{};
-    bool is_leaving = false;  // a reload has removed it
+    bool is_leaving = false;                   // a reload has removed it
+    std::vector<ipvs::ServiceMatch> ranges{};  // the ports on which its entries may have connections
     friend bool operator==(const KnownService&, const KnownService&) = default;
 };
 
@@ -394,8 +399,9 @@ struct DeadPort {
 
 struct ServiceStatus {
     const model::VirtualService* config = nullptr;  // valid until the next configure()
-    std::vector<ipvs::ServiceKey> keys;             // see service_keys()
-    ipvs::ServiceKey key;                           // the first of them
+    std::vector<ipvs::ServiceKey> keys;             // service_keys(), and then `superseded`
+    std::set<ipvs::ServiceKey> superseded;
+    ipvs::ServiceKey key;  // the first of `keys`
     ServiceState state = ServiceState::down;
     std::string reason;
     Time since{};
@@ -418,6 +424,11 @@ struct ServiceStatus {
     std::vector<DeadPort> dead_ports;
     std::uint64_t generation = 0;  // rises when it or one of its servers may have changed
 
+    // Returns the keys that take new clients.
+    [[nodiscard]] std::vector<ipvs::ServiceKey> configured_keys() const {
+        return {keys.begin(), keys.end() - std::ssize(superseded)};
+    }
+
     // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
 
@@ -427,6 +438,10 @@ struct ServiceStatus {
                           (pools[pool].has_quorum || !has_sorry_pools) && !server.failed_pools.contains(pool));
     }
 };
+
+// Returns whether both servers have the same key in each entry of `service`. To IPVS they are then one server, although
+// the address of one that follows the ports changes with the first port.
+[[nodiscard]] bool is_same_dest(const ServiceStatus& service, const ServerStatus& one, const ServerStatus& other);
 
 // Returns the number of databases among the servers that `counts` accepts. Several ports of one count once.
 [[nodiscard]] std::size_t count_databases(const ServiceStatus& service,
@@ -632,7 +647,7 @@ public:
     // Returns the services with draining servers. Read them from the kernel soon, and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
 
-    // Returns whether any server has a drain that has not ended, by an operator or after a reload.
+    // Returns whether any server has a drain that has not ended, by an operator or after a reload, or an entry is superseded.
     [[nodiscard]] bool has_drains() const;
 
     // Returns whether the server is configured, and has a drain that has not ended.

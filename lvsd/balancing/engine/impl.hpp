@@ -449,7 +449,15 @@ std::set<std::size_t> update_pools(Service& service, std::optional<std::size_t> 
 // Marks the pools of this server for Engine::take_changed_pools(). For the sorry server it marks all pools.
 void mark_pools(Service& service, std::size_t index);
 
+// reload.cpp
+
+// Returns the identities of the services that are not leaving. These come first in `services`, so each keeps its position.
+[[nodiscard]] std::vector<ServiceIdentity> present_identities(const std::vector<KnownService>& services);
+
 // leaving.cpp
+
+// Returns whether the kernel counts a connection or a session for this server of an entry.
+[[nodiscard]] bool has_connections(const ipvs::Dest& dest);
 
 // Returns whether the server at `index` may have connections, so that it must drain if a reload removes it.
 [[nodiscard]] bool has_traffic(const ipvs::Table& table, const Service& service, std::size_t index);
@@ -482,6 +490,7 @@ struct EngineState {
     bool is_first = true;
     ipvs::Table desired;
     Keys dirty;
+    std::map<ipvs::ServiceKey, std::uint16_t> ranges;  // see KnownService::ranges
     std::set<CheckId> changed_checks;
     std::uint64_t generation = 0;
     std::uint64_t transitions = 0;  // how often a run has changed Engine::is_in_transition()
@@ -566,8 +575,8 @@ struct Engine::Impl : EngineState {
 
     // Returns a new service for `config`, which must outlive it. It is never null, and has neither checks nor entries
     // yet. It takes over the state of its predecessor `before`, which is null for a new service.
-    [[nodiscard]] std::unique_ptr<Service> build(Time now, const model::VirtualService& config,
-                                                 const Service* before) const;
+    [[nodiscard]] std::unique_ptr<Service> build(Time now, const model::VirtualService& config, const Service* before,
+                                                 const Keys& superseded) const;
 
     // Appends a configured server to a service that is being built, with the overrides that are stored for it.
     void add_server(Time now, Service& service, const model::RealServer& server, bool is_sorry) const;
@@ -581,7 +590,7 @@ struct Engine::Impl : EngineState {
     void inherit_choice(Service& service, const Service* before) const;
 
     // Returns a leaving service in which the servers of `before` drain, under those of its keys that are not in `live`.
-    // It may have no servers. Returns null if no key is left. `live` always has the keys of the new configuration.
+    // It may have no servers. Returns null if no key is left. `live` always has the keys of the new services.
     [[nodiscard]] std::unique_ptr<Service> leave(Time now, const Service& before, const Keys& live) const;
 
     // Adds draining servers for those that the table has under the keys of a new service, and that the service lacks.
@@ -591,8 +600,20 @@ struct Engine::Impl : EngineState {
     // Makes leaving services for the entries of the former lvsd that still have connections and are not in `live`.
     void leave_former(Time now, const Keys& live, Changes& out);
 
-    // Gives each server of a leaving service a deadline, unless a range of the configuration still leads to it.
-    void update_leaving_deadlines(Time now);
+    [[nodiscard]] std::vector<KnownService> known_services() const;
+
+    // Returns the superseded entries of each service of the new configuration, whose own keys are in `configured`.
+    // `predecessors` has positions in `former`.
+    [[nodiscard]] std::vector<Keys> find_superseded(const std::vector<KnownService>& former,
+                                                    const model::Predecessors& predecessors,
+                                                    const Keys& configured) const;
+
+    // Computes `ranges` for the new services. An entry whose range shrinks keeps the connections of its former ports, so
+    // these count as long as its service has them.
+    void update_ranges(const std::vector<KnownService>& former);
+
+    // Removes the superseded entries of the service that have no connection in `table`.
+    void release_superseded(Service& service, const ipvs::Table& table);
 
     // Adds the service to `leaving` and writes its entries. If it has no servers, this removes its entries instead.
     void add_to_leaving(Time now, std::unique_ptr<Service> service, Changes& out);
@@ -614,7 +635,7 @@ struct Engine::Impl : EngineState {
     // Returns a service from build() that has its checks and its entries. It does not remove the predecessor `before`,
     // which may be null.
     [[nodiscard]] std::unique_ptr<Service> start(Time now, const model::VirtualService& config, const Service* before,
-                                                 Changes& out);
+                                                 const Keys& superseded, Changes& out);
 
     // Returns whether the service has `active = "always"`, or this director is master of its router for its family.
     [[nodiscard]] bool is_active(const model::VirtualService& config) const;

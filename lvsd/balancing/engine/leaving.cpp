@@ -12,14 +12,6 @@
 namespace lvs::engine {
 namespace {
 
-bool has_connections(const ipvs::Dest& dest) {
-    return dest.active_connections + dest.inactive_connections + dest.persistent_connections != 0;
-}
-
-bool has_host(const model::VirtualService& service, const IpAddress& host) {
-    return std::ranges::contains(service.servers, host, [](const auto& server) { return server.address.address; });
-}
-
 // Adds a leaving server that is known only from a table.
 void add_found(Time now, Service& service, const ipvs::DestKey& key, const ipvs::Dest& dest, bool follows_port,
                Duration timeout) {
@@ -69,6 +61,10 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
 }
 
 }  // namespace
+
+bool has_connections(const ipvs::Dest& dest) {
+    return dest.active_connections + dest.inactive_connections + dest.persistent_connections != 0;
+}
 
 bool is_in_table(const ipvs::Table& table, const ServiceStatus& service, const ServerStatus& server) {
     return std::ranges::any_of(service.keys, [&](const ipvs::ServiceKey& key) {
@@ -272,30 +268,6 @@ void Engine::Impl::add_to_leaving(Time now, std::unique_ptr<Service> service, Ch
     selector().update_all(now, *service, out);
     settle(now, *service);
     leaving.push_back(std::move(service));
-}
-
-// If a range has taken the place of single ports, their entries leave, but their servers do not. Their connections have no
-// deadline as long as the configuration would allow them.
-void Engine::Impl::update_leaving_deadlines(Time now) {
-    for (const auto& service : leaving) {
-        std::vector<const model::VirtualService*> successors;
-        for (const auto& key : service->status.keys)
-            successors.push_back(service_with_range(config, key));
-
-        for (auto& server : service->status.servers) {
-            if (!server.drain) continue;
-            const auto has_server = [&server](const model::VirtualService* successor) {
-                return successor != nullptr && has_host(*successor, server.address.address);
-            };
-
-            auto& deadline = server.drain->deadline;
-            if (std::ranges::all_of(successors, has_server))
-                deadline.reset();
-            else if (!deadline)
-                deadline = now + service->status.config->drain_timeout;
-        }
-        settle(now, *service);
-    }
 }
 
 // Names are unique. A leaving service whose name is taken gets its address as a suffix: "web@TCP 192.0.2.10:80".

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 
+#include "lvsd/balancing/engine/convert.hpp"
 #include "lvsd/balancing/engine/plan.hpp"
 #include "lvsd/base/text.hpp"
 #include "lvsd/config/model/pools.hpp"
@@ -231,6 +232,24 @@ bool takes_requests(const RoutesByName& next, const model::HttpRoute& route, con
            (includes(route.match, former.match) && !next.contains(name_of(former)));
 }
 
+// Returns the entry of IPVS that has the sessions of all ports of the service, if there is one.
+std::optional<ipvs::ServiceKey> sessions_entry(const model::VirtualService& service) {
+    if (!service.runs_on(model::Planes::ipvs) || !service.persistence) return std::nullopt;
+
+    const auto& set = service.port_set;
+    if (set.mark) return ipvs::FwmarkKey{service.family, set.mark->value()};
+    if (!set.session_ports.empty()) return ipvs::key_of(set.session_ports.front());
+
+    const auto keys = service_keys(service);
+    return keys.size() == 1 ? std::optional(keys.front()) : std::nullopt;
+}
+
+bool forgets_sessions(const model::VirtualService& former, const model::VirtualService& next) {
+    const auto before = sessions_entry(former);
+    const auto after = sessions_entry(next);
+    return before && after && before != after;
+}
+
 // Compares the services of the running engine with those of the engine after the reload.
 class ServiceComparison {
 public:
@@ -330,6 +349,7 @@ private:
                 notice_.will("the sessions on {} are closed", what);
         for (auto& what : lost)
             notice_.will("no new connections to {}", std::move(what));
+        find_narrowed_ranges(*former.config);
 
         if (owners.empty() && successor != successors_.end()) check_served(former, *successor->second);
         for (const auto* owner : owners) {
@@ -340,6 +360,22 @@ private:
             check_served(former, *owner);
             if (successor == successors_.end() || successor->second != owner)
                 notice_.may("{} takes an address over, with its own settings", owner->config->name);
+            else if (forgets_sessions(*former.config, *owner->config))
+                notice_.will("the persistent clients of {} get their servers anew", owner->config->name);
+        }
+    }
+
+    // The entry of a range stays, even if the range loses some of its ports.
+    void find_narrowed_ranges(const model::VirtualService& former) {
+        for (const auto& range : entries_of(former)) {
+            if (!range.is_range() || !owners_.contains(ipvs::key_of(range))) continue;
+
+            std::size_t served = 0;
+            for (const auto* service : services_)
+                for (const auto& ports : service->config->ports)
+                    served += count_common_ports(range, ports);
+            if (served < range.size())
+                notice_.will("no new connections to some ports of {}", to_string(range, model::Protocol::tcp));
         }
     }
 
@@ -376,23 +412,35 @@ private:
                 continue;
 
             const auto name = fmt::format("{} of {}", to_string(server.address), config.name);
-            const auto stays = servers.find(server.address);
-            if (stays == servers.end() && !former.uses_ipvs() && !was_tcp_proxy)
+            const auto* stays = find_kept(former, server, config, servers);
+            if (!servers.contains(server.address) && !former.uses_ipvs() && !was_tcp_proxy)
                 notice_.may("no new requests to {}", name);
-            else if (stays == servers.end() || stays->second->follows_port != server.follows_port)
+            else if (stays == nullptr)
                 notice_.will(config.drain_timeout > Duration{} ? "connections to {} must end within `drain_timeout`"
                                                                : "connections to {} are cut",
                              name);
-            else if (may_have_clients(former, server) && is_untried(*stays->second))
+            else if (may_have_clients(former, server) && is_untried(*stays))
                 notice_.may("the new checks of {} were not tried", config.name);
-            else if (takes_clients(former, server) && !takes_clients(next, *stays->second))
+            else if (takes_clients(former, server) && !takes_clients(next, *stays))
                 notice_.may("no new connections to {}", name);
-            else if (may_have_clients(former, server) && fails_trial(*stays->second))
+            else if (may_have_clients(former, server) && fails_trial(*stays))
                 notice_.may("a new check fails for {}", name);
         }
 
         if (model::assigns_clients(config) && former.config->servers != config.servers)
             notice_.may("clients of {} may reach other servers", config.name);
+    }
+
+    // Returns the one of `servers` that keeps the connections of a server of `former`, or null.
+    static const ServerStatus* find_kept(const ServiceStatus& former, const ServerStatus& server,
+                                         const model::VirtualService& next,
+                                         const std::map<Endpoint, const ServerStatus*>& servers) {
+        auto found = servers.find(server.address);
+        if (found != servers.end() && found->second->follows_port == server.follows_port) return found->second;
+        if (next.first_address() == nullptr || !next.runs_on(model::Planes::ipvs)) return nullptr;
+
+        found = servers.find({server.address.address, next.first_address()->port});
+        return found != servers.end() && is_same_dest(former, server, *found->second) ? found->second : nullptr;
     }
 
     // Returns the servers that lose their sessions because the service selects another one.

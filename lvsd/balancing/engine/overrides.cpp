@@ -20,17 +20,28 @@ bool has_address(const model::VirtualService& service, const Endpoint& address) 
     return find_real_server(service, [&address](const auto& server) { return server.address == address; }) != nullptr;
 }
 
-// The server's address in `service`: that of its host name if the service has this name, or else the same as before.
-// Updates the host name in `value`.
+// The server's address in `service`: that of its host name if the service has this name, or else the same as before. A
+// server that follows the ports has the first of them. Updates the host name in `value`.
 Endpoint follow_host(const model::VirtualService& service, const Endpoint& address, Overrides& value) {
-    const auto* named = find_real_server(service, [&](const model::RealServer& server) {
-        return !value.host.empty() && server.own_host() == value.host && server.address.port == address.port &&
+    const auto has_port = [&address](const model::RealServer& server) {
+        return server.follows_port || server.address.port == address.port;
+    };
+    const auto has_name = [&](const model::RealServer& server) {
+        return !value.host.empty() && server.own_host() == value.host && has_port(server) &&
                server.address.address.family() == address.address.family();
-    });
-    if (named != nullptr) return named->address;
-    const auto* same = find_real_server(service, [&](const auto& server) { return server.address == address; });
-    if (same != nullptr) value.host = same->own_host();
-    return address;
+    };
+    if (const auto* named = find_real_server(service, has_name)) return named->address;
+
+    const auto is_same = [&](const model::RealServer& server) { return server.address == address; };
+    const auto follows = [&](const model::RealServer& server) {
+        return server.follows_port && server.address.address == address.address;
+    };
+    const auto* same = find_real_server(service, is_same);
+    if (same == nullptr) same = find_real_server(service, follows);
+    if (same == nullptr) return address;
+
+    value.host = same->own_host();
+    return same->address;
 }
 
 }  // namespace

@@ -62,7 +62,7 @@ Engine::Impl::Impl(const Impl& other) : EngineState(other) {
 Preview Engine::preview(Time now, const model::Config& next, const std::vector<Trial>& trials) const {
     Preview result;
     const auto& before = config();
-    result.predecessors = model::predecessors(identities_of(before.services), identities_of(next.services));
+    result.predecessors = model::predecessors(present_identities(known_services()), identities_of(next.services));
 
     for (const auto& service : before.services)
         result.servers_before += service.servers.size();

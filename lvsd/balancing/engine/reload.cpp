@@ -33,6 +33,17 @@ const model::RealServer& server_at(const model::VirtualService& service, std::si
     return index < service.servers.size() ? service.servers[index] : *service.sorry_server;
 }
 
+// Returns the address that a server of `before` has in `next`, if that still has the server.
+Endpoint address_in(const Service& next, const Service& before, const ServerStatus& server) {
+    const auto* first = next.status.config->first_address();
+    if (first == nullptr || !next.status.uses_ipvs() || next.index.contains(server.address)) return server.address;
+
+    const Endpoint follower{server.address.address, first->port};
+    const auto found = next.index.find(follower);
+    if (found == next.index.end() || before.index.contains(follower)) return server.address;
+    return is_same_dest(before.status, server, next.status.servers[found->second]) ? follower : server.address;
+}
+
 // `check_mark` is a global setting, but changing it changes every service that has via checks.
 bool is_unchanged(const model::VirtualService& before, const model::VirtualService& after, bool same_marks) {
     return before == after && (same_marks || !has_via(after));
@@ -46,6 +57,13 @@ std::vector<ServiceIdentity> identities_of(const std::vector<model::VirtualServi
     for (const auto& service : services)
         out.push_back({service.name, service_keys(service)});
     return out;
+}
+
+std::vector<ServiceIdentity> present_identities(const std::vector<KnownService>& services) {
+    std::vector<ServiceIdentity> identities;
+    for (const auto& service : services)
+        if (!service.is_leaving) identities.push_back(service.identity);
+    return identities;
 }
 
 // ---- roles and late binding -------------------------------------------------------------------------------
@@ -135,10 +153,13 @@ void Engine::Impl::add_server(Time now, Service& service, const model::RealServe
         service.servers.back().may_have_sessions = service.servers.back().is_back;
 }
 
-std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualService& of, const Service* before) const {
+std::unique_ptr<Service> Engine::Impl::build(Time now, const model::VirtualService& of, const Service* before,
+                                             const Keys& superseded) const {
     auto service = std::make_unique<Service>();
     service->status.config = &of;
     service->status.keys = service_keys(of);
+    service->status.keys.append_range(superseded);
+    service->status.superseded = superseded;
     service->status.key = service->status.keys.front();
     service->status.since = now;
     service->status.is_active = is_active(of);
@@ -174,7 +195,7 @@ void Engine::Impl::take_over(Time now, Service& service, const Service& before) 
     const bool shares_key = std::ranges::find_first_of(keys, before.status.keys) != keys.end();
     for (std::size_t i = 0; i < before.servers.size(); ++i) {
         const auto& old_status = before.status.servers[i];
-        const auto found = service.index.find(old_status.address);
+        const auto found = service.index.find(address_in(service, before, old_status));
         const bool stays = found != service.index.end() && !old_status.is_leaving &&
                            service.status.servers[found->second].is_sorry == old_status.is_sorry;
         if (!stays) {
@@ -380,8 +401,8 @@ void end_stale_ejections(Service& service) {
 }  // namespace
 
 std::unique_ptr<Service> Engine::Impl::start(Time now, const model::VirtualService& of, const Service* before,
-                                             Changes& out) {
-    auto service = build(now, of, before);
+                                             const Keys& superseded, Changes& out) {
+    auto service = build(now, of, before, superseded);
     service->serial = next_serial++;
     intern_checks(*service);
     end_stale_ejections(*service);
@@ -402,26 +423,28 @@ void Engine::Impl::set_servers(Time now, model::VirtualService next, Changes& ou
     predecessor.status.config = &before;
 
     move_overrides({{of.name, &of}}, out);
-    services[position] = start(now, of, &predecessor, out);
+    services[position] = start(now, of, &predecessor, predecessor.status.superseded, out);
     named = services[position].get();
     by_key.clear();
 
     leave_all(now, gone, Keys(named->status.keys.begin(), named->status.keys.end()), out);
-    update_leaving_deadlines(now);
     update_returns(now, out);
 }
 
 void Engine::Impl::configure(Time now, const model::Config& before, model::Config next, Changes& out) {
     config = std::move(next);
     const bool same_marks = before.global.check_mark == config.global.check_mark;
-    auto former = identities_of(before.services);
-    for (const auto& service : former_services)
-        if (!service.is_leaving) former.push_back(service.identity);
+    const auto known = is_first ? former_services : known_services();
+    const auto former = present_identities(known);
     const auto present = identities_of(config.services);
     const auto predecessors = model::predecessors(former, present);
     Keys live;
     for (const auto& service : present)
         live.insert(service.keys.begin(), service.keys.end());
+
+    const auto superseded = find_superseded(known, predecessors, live);
+    for (const auto& keys : superseded)
+        live.insert_range(keys);
 
     yield_path_marks(now, live, out);
     if (!overrides.empty()) move_overrides(successors_of(former, predecessors, config.services), out);
@@ -436,19 +459,20 @@ void Engine::Impl::configure(Time now, const model::Config& before, model::Confi
         auto* status = predecessor == nullptr ? nullptr : &predecessor->status;
         const bool stays_as_it_is = status != nullptr && is_unchanged(*status->config, of, same_marks) &&
                                     is_active(of) == status->is_active && late_of(of, status->late) == status->late &&
-                                    sticky_pools_of(of, config.global) == status->sticky_pools;
+                                    sticky_pools_of(of, config.global) == status->sticky_pools &&
+                                    superseded[i] == status->superseded;
         if (stays_as_it_is) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));
         } else {
-            services.push_back(start(now, of, predecessor, out));
+            services.push_back(start(now, of, predecessor, superseded[i], out));
         }
     }
 
     std::erase(old, nullptr);
     leave_all(now, old, live, out);
     leave_former(now, live, out);
-    update_leaving_deadlines(now);
+    update_ranges(known);
 
     by_name.clear();
     for (auto& service : services)

@@ -240,6 +240,14 @@ bool lacks_port_of(const ipvs::ServiceKey& key, const Service& service, std::siz
            supply_beside(service, index).has_whole_server;
 }
 
+// With sessions, even weight 0 would let clients in on a port that the service no longer has.
+ipvs::ServiceSettings without_sessions(const ipvs::ServiceSettings& settings) {
+    return {.scheduler = "rr",
+            .flags = settings.flags & (ipvs::kFastAlways | ipvs::kFastNever),
+            .netmask = settings.netmask,
+            .persistence_engine = {}};
+}
+
 struct Shown {
     ServerState state;
     std::string reason;
@@ -749,7 +757,7 @@ bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& en
         return entry.dests.erase(dest) != 0;
 
     auto settings = server.dest;
-    settings.weight = lacks_port ? 0 : status.effective_weight;
+    settings.weight = lacks_port || service.status.superseded.contains(key) ? 0 : status.effective_weight;
     const auto [at, is_new] = entry.dests.try_emplace(dest);
     if (!is_new && at->second.settings == settings) return false;
     at->second.settings = settings;
@@ -773,6 +781,7 @@ void ServerSelector::write_all(Service& service) {
 
         auto& entry = desired_.try_emplace(desired_.end(), key)->second;
         entry.settings = service.found ? *service.found : service_settings(config, match);
+        if (service.status.superseded.contains(key)) entry.settings = without_sessions(entry.settings);
         if (service.status.late == Late::closed) entry.settings.flags |= ipvs::kLateClosed;
         entry.dests.clear();
         write_servers(key, entry, service);

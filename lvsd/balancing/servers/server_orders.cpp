@@ -279,9 +279,10 @@ std::vector<events::Event> ServerOrders::update(Time now) {
 // An order that was given under another configuration is left as it is: it may be the next one of this director, too.
 void ServerOrders::before_configure(const std::vector<engine::KnownService>& services) {
     std::map<std::string_view, std::string> addresses;
-    for (const auto& [identity, drain_timeout, is_leaving] : services)
-        if (!is_leaving && !identity.keys.empty())
-            addresses.emplace(identity.name, ipvs::to_string(identity.keys.front()));
+    for (const auto& service : services) {
+        const auto& [name, keys] = service.identity;
+        if (!service.is_leaving && !keys.empty()) addresses.emplace(name, ipvs::to_string(keys.front()));
+    }
 
     std::map<std::uint64_t, engine::ServerId> servers;
     for (const auto& [slot, id] : in_engine())

@@ -50,17 +50,12 @@ std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
             if (each.port == 0) with_all_ports.insert(each.address);
 
     const auto is_beside = [&with_all_ports](const Endpoint& each) { return with_all_ports.contains(each.address); };
-    const auto is_in_range = [&engine](const ipvs::ServiceKey& key) {
-        return engine::service_with_range(engine.config(), key) != nullptr;
-    };
 
     std::vector<ipvs::ClientFilter> result;
     for (const auto* service : all) {
         const auto& config = *service->config;
-        auto keys = service->keys;
-        if (service->is_leaving) std::erase_if(keys, is_in_range);
-
-        if (filters(service) && !keys.empty())
+        const auto keys = service->configured_keys();
+        if (filters(service))
             result.push_back(
                 {engine::service_matches(config, keys), config.proxy.rules.allow, config.proxy.rules.deny});
         else if (!with_all_ports.empty() && config.runs_on(model::Planes::ipvs) &&

@@ -65,7 +65,8 @@ LVS_PROTO_FIELDS(engine::AdminOverride, reason, expires, deadline, order, is_lim
 LVS_PROTO_FIELDS(engine::WeightOverride, weight, reason, expires, order);
 LVS_PROTO_FIELDS(engine::Overrides, admin, weight, host, returned);
 LVS_PROTO_FIELDS(engine::ServiceIdentity, name, keys);
-LVS_PROTO_FIELDS(engine::KnownService, identity, drain_timeout, is_leaving);
+LVS_PROTO_FIELDS(ipvs::ServiceMatch, key, last_port);
+LVS_PROTO_FIELDS(engine::KnownService, identity, drain_timeout, is_leaving, ranges);
 LVS_PROTO_FIELDS(model::Election, interface, vrid, family);
 LVS_PROTO_FIELDS(model::RouterIdentity, name, keys);
 LVS_PROTO_FIELDS(engine::Choice, server, host);

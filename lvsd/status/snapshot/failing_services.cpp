@@ -92,6 +92,8 @@ Failure failure_of_family(const engine::ServiceStatus& service) {
 // A director without others has no self-check, but it can lack IPVS, too.
 Failure failure_in_kernel(const model::VirtualService& service, const Readings& readings) {
     if (readings.lacks_ipvs) return "the kernel has no IPVS";
+    if (service.port_set.lacks_marks && service.has_range() && count_ports(service) > model::kMaxEntries)
+        return "its range of ports needs nft, or lvsd's module";
 
     const bool forwards = readings.daemon.self_check_fault != status::SelfCheckFault::forwarding;
     if (!forwards && forward_of(service) == model::Forward::nat) return readings.daemon.self_check_error;

@@ -166,7 +166,23 @@ void rename(model::Config& config, model::VirtualService& service, const std::st
     service.name = name;
 }
 
+// Ranges overlap those that services had before. A server that comes later has its own port, and so splits the range.
+std::string edit_range(model::VirtualService& service, Random& random) {
+    const auto first = static_cast<std::uint16_t>(random.between(1000, 1006));
+    const model::VirtualPorts range{.first = {service.first_address()->address, first},
+                                    .protocol = service.default_protocol,
+                                    .last_port = static_cast<std::uint16_t>(first + random.between(1, 4))};
+    service.ports.resize(1);
+    service.ports.push_back(range);
+
+    for (auto& server : service.servers)
+        server.follows_port = true;
+    return "range";
+}
+
 std::string edit_service(model::Config& config, model::VirtualService& service, Random& random) {
+    if (service.routes.empty() && random.chance(service.has_range() ? 50 : 20)) return edit_range(service, random);
+
     const auto choice = random.between(0, 5);
     if (choice == 0) rename(config, service, pick(random, kNames));
     if (choice == 1) service.ports.front().first = virtual_address(random.between(0, 5));

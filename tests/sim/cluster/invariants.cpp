@@ -79,7 +79,8 @@ std::pair<const model::VirtualService*, const model::RealServer*> find_server(
         if (std::ranges::count(engine::service_keys(service), key) == 0) continue;
         const model::RealServer* found = nullptr;
         each_server(service, [&](const model::RealServer& server) {
-            const bool has_name = dns != nullptr && !server.host.empty() && dns->at(server.host) == address.address;
+            const bool has_name = dns != nullptr && !server.host.empty() &&
+                                  Endpoint{dns->at(server.host), server.address.port} == address;
             if (server.address == address || (found == nullptr && has_name)) found = &server;
         });
         return {&service, found};

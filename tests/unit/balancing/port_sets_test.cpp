@@ -105,6 +105,40 @@ TEST_F(PortSetTest, WithoutNftEachPortOfARangeHasAnEntry) {
                 testing::ElementsAre("TCP 192.0.2.10:80", "TCP 192.0.2.10:81"));
 }
 
+TEST_F(PortSetTest, WithoutNftALargeRangeIsFailing) {
+    Rig rig(file("voice", kVoice));
+    const auto state_with = [&rig](const FullNatFacts& facts) {
+        rig.host.full_nat = facts;
+        rig.wait(std::chrono::seconds(5));
+        return rig.director.status({}).services.at(0).state;
+    };
+
+    EXPECT_EQ(state_with(facts_), status::ServiceState::up);
+    EXPECT_EQ(state_with({.module = FullNatFacts::Module::stock}), status::ServiceState::failing);
+}
+
+TEST_F(PortSetTest, TheFilterOfARemovedServiceDoesNotHoldForTheRangeThatHasItsPort) {
+    Rig rig(file("private", "'192.0.2.10:8080'", "allow = ['10.0.0.0/8']"));
+    rig.host.full_nat = {
+        .module = FullNatFacts::Module::ours, .has_port_sets = true, .abilities = {.has_nftables = true}};
+    rig.wait(std::chrono::seconds(5));
+    ASSERT_THAT(rig.desired().kernel.value.client_filters, testing::SizeIs(1));
+
+    (void)rig.apply(file("public", "'192.0.2.10:8000-9000'"));
+    EXPECT_THAT(rig.desired().kernel.value.client_filters, testing::IsEmpty());
+}
+
+TEST_F(PortSetTest, ASupersededEntryHasNoFilter) {
+    const auto* keys = "deny = ['203.0.113.1']";
+    Rig rig(file("media", "'192.0.2.10:7000-7010'", keys));
+    rig.host.full_nat = {
+        .module = FullNatFacts::Module::ours, .has_port_sets = true, .abilities = {.has_nftables = true}};
+    rig.wait(std::chrono::seconds(5));
+
+    (void)rig.apply(file("media", "'192.0.2.10:7005-7010'", keys) + file("other", "'192.0.2.10:6990-7004'"));
+    EXPECT_THAT(rig.desired().kernel.value.client_filters.at(0).matches, testing::SizeIs(1));
+}
+
 TEST_F(PortSetTest, FtpGetsNoMarkThatItsTransfersLack) {
     use_stock_module();
     EXPECT_THAT(entries(file("ftp", "'192.0.2.10:21', '192.0.2.10:990'", kPersistent)),

@@ -150,6 +150,21 @@ def test_more_ports_cut_no_connection(make_site):
         assert {client: site.ask(client, UDP, 7002) for client in RETURNING} == servers
 
 
+def test_the_flows_of_a_range_that_has_moved_stay_until_their_server_fails(make_site):
+    site = make_site(["5060", "6990-7010/udp"], 'drain_timeout = "0s"', 'scheduler = "rr"')
+    site.wait_until_served(UDP, 7002)
+    flows = [site.connect(client, UDP, 7002) for client in CLIENTS]
+    servers = list(map(sessions.server_of, flows))
+
+    site.listed = ["5060", "7001-7020/udp"]
+    site.apply(sessions.SERVERS)
+    wait_for(lambda: site.ask(CLIENTS[0], UDP, 7000) is None, 30, "the range has lost a port")
+    assert [sessions.server_of(flow) for flow in flows[::-1]] == servers[::-1]
+
+    site.servers["s1"].sockets[0].shutdown(socket.SHUT_RDWR)
+    wait_for(lambda: set(map(sessions.server_of, flows)) == {"s2", "s3"}, 30, "the flows have left s1")
+
+
 def test_a_removed_server_keeps_its_sessions_on_a_whole_range(make_site):
     site = make_site(VOICE, PERSISTENT, 'scheduler = "rr"', 'drain_timeout = "10m"', forward="fullnat")
     site.wait_until_served(UDP, 7002)

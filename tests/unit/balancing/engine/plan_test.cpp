@@ -223,6 +223,47 @@ TEST_F(AddressPlan, AnotherPortProtocolOrVridIsNoticed) {
     EXPECT_THAT(planned(vrid).notice, testing::HasSubstr("both can be master of front"));
 }
 
+TEST_F(AddressPlan, OnlyThePortsThatARangeLosesAreNoticed) {
+    auto& media = before.services.front();
+    media.port_set.is_in_module = true;
+    media.servers.front().follows_port = true;
+    media.ports.push_back({.first = *parse_endpoint("192.0.2.10:1000"), .last_port = 2000});
+    start(before);
+
+    const auto notice_of_range = [this](std::uint16_t first, std::uint16_t last) {
+        auto next = before;
+        next.services.front().ports.back().first.port = first;
+        next.services.front().ports.back().last_port = last;
+        return planned(next).notice;
+    };
+    const auto* loss = "Clients would notice: no new connections to some ports of 192.0.2.10:1000-2000.";
+    EXPECT_EQ(notice_of_range(900, 2100), "Clients would notice nothing.");
+    EXPECT_EQ(notice_of_range(1000, 1999), loss);
+    EXPECT_EQ(notice_of_range(1001, 2000), loss);
+}
+
+TEST_F(AddressPlan, AServerThatBeginsToFollowThePortsKeepsItsConnections) {
+    auto next = before;
+    auto& web = next.services.front();
+    web.ports.push_back({*parse_endpoint("192.0.2.10:443")});
+    web.servers.front().follows_port = true;
+    web.check_ports = false;
+    EXPECT_THAT(planned(next).notice, testing::Not(testing::HasSubstr("must end")));
+}
+
+TEST_F(AddressPlan, SessionsThatBeginAnewAreNoticed) {
+    auto& mail = before.services.front();
+    mail.persistence = std::chrono::minutes(5);
+    mail.ports.push_back({*parse_endpoint("192.0.2.10:143")});
+    mail.port_set = {.is_in_module = true, .session_ports = {mail.ports.front()}};
+    start(before);
+
+    auto next = before;
+    std::ranges::reverse(next.services.front().ports);
+    next.services.front().port_set.session_ports = {mail.ports.back()};
+    EXPECT_EQ(planned(next).notice, "Clients would notice: the persistent clients of web get their servers anew.");
+}
+
 TEST_F(AddressPlan, TheLastServerNeedsForce) {
     auto zero = before, checked = before;
     zero.services.front().servers.front().weight = Weight::of(0);

@@ -224,6 +224,26 @@ TEST(Ports, ARangeThatReplacesListedPortsCutsNoConnection) {
     EXPECT_EQ(dests(site.engine, "192.0.2.10:143"), "10.0.0.1:143=0");
 }
 
+TEST(Ports, TheEntryOfASplitRangeStaysWithItsServiceUntilThatLosesItsPorts) {
+    MailSite site;
+    site.start();
+    auto other = service("other", "192.0.2.10:7500", {server("10.0.0.9:7500")});
+    other.ports.front().last_port = 7999;
+    const auto reload_and_wait = [&] {
+        site.engine.configure(site.now, config_of({site.of, other}), site.changes);
+        site.now += 2 * site.of.drain_timeout;
+        site.engine.advance(site.now, site.changes);
+    };
+
+    site.of.ports.back() = {.first = *parse_endpoint("192.0.2.10:7001"), .last_port = 7499};
+    reload_and_wait();
+    EXPECT_EQ(dests(site.engine, "192.0.2.10:7000"), "10.0.0.1:7000=0 10.0.0.2:7000=0");
+
+    site.of.ports.pop_back();
+    reload_and_wait();
+    EXPECT_EQ(dests(site.engine, "192.0.2.10:7000"), "absent");
+}
+
 TEST(Ports, ARemovedServiceGivesUpItsRange) {
     MailSite site;
     site.start();
