@@ -131,10 +131,12 @@ private:
             const auto& text = std::get<std::string>(item.data);
             const auto ports = read_ports(text, out.service.default_protocol, model::kMaxEntries - all.size());
             if (!ports) {
-                report_.add(item.place,
-                            fmt::format("`addresses` contains {}, expected an address with port or a range such as "
-                                        "\"192.0.2.1-192.0.2.4:80-82/udp\"; {} in total are allowed",
-                                        in_quotes(text), model::kMaxEntries));
+                report_.add(
+                    item.place,
+                    fmt::format(
+                        "`addresses` contains {}, expected an address with port or a range such as "
+                        "\"192.0.2.1-192.0.2.4:80-82/udp\"; a range must rise, and {} items in total are allowed",
+                        in_quotes(text), model::kMaxEntries));
                 return;
             }
             all.insert(all.end(), ports->begin(), ports->end());

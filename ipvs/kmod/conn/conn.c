@@ -564,6 +564,8 @@ static bool lvs_conn_sweep(struct lvs_netns *ns, bool templates, bool orphans_on
 		if (lvs_conn_kill(cp)) {
 			any = true;
 			at.skip -= !!at.skip;
+			if (orphans_only && READ_ONCE(cp->flags) & IP_VS_CONN_F_SYNC && lvs_sync_is_master(ns))
+				ns->sync_ops->copy_lost(ns);
 		}
 		local_bh_enable();
 	}

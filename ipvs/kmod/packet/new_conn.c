@@ -316,12 +316,12 @@ void lvs_apply_netmask(union nf_inet_addr *to, const union nf_inet_addr *from, u
 #endif
 }
 
-/* The dest in @svc of the server that has the session @tmpl of @owner; or NULL. */
+/* The dest in @svc of the server that has the session @tmpl of @owner; or NULL.  That server may have lost the port of @owner. */
 static struct lvs_dest *lvs_session_dest(struct lvs_service *svc, const struct lvs_service *owner, const struct lvs_conn *tmpl)
 {
-	if (!tmpl->dest || !(READ_ONCE(tmpl->dest->server.flags) & LVS_SERVER_AVAILABLE))
-		return NULL;
-	return owner == svc ? tmpl->dest : lvs_dest_counterpart(svc, tmpl->dest);
+	struct lvs_dest *dest = tmpl->dest && owner != svc ? lvs_dest_counterpart(svc, tmpl->dest) : tmpl->dest;
+
+	return dest && READ_ONCE(dest->server.flags) & LVS_SERVER_AVAILABLE ? dest : NULL;
 }
 
 /* May a session send @x's connection to @dest, which may be NULL? */

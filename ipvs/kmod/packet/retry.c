@@ -447,7 +447,8 @@ static bool lvs_has_other_ports(const struct lvs_conn *tmpl, const struct lvs_co
 /* @is_new: the refused packet is the first of its flow. */
 static bool lvs_may_move(struct lvs_conn *cp, enum lvs_sender sender, bool is_new)
 {
-	const struct lvs_conn *tmpl = lvs_used_template(cp);
+	/* Most ports of a range are closed on every server, so even a new session stays. */
+	const struct lvs_conn *tmpl = READ_ONCE(cp->dest->last_port) ? cp->control : lvs_used_template(cp);
 	struct lvs_refusal r = {
 		.sender = sender,
 		.in_use = tmpl || !is_new,

@@ -158,12 +158,27 @@ static void lvs_sync_send_record(struct lvs_conn *cp)
 	lvs_sync_conn_and_template(cp->ns, cp, false);
 }
 
+/* As after a record for an unknown server, a bulk sync follows when a server is added. */
+static void lvs_sync_copy_lost(struct lvs_netns *ns)
+{
+	struct lvs_peers *g = rcu_dereference(ns->peers);
+	u32 i;
+
+	if (!g)
+		return;
+	spin_lock_bh(&g->lock);
+	for (i = 0; i < g->n; i++)
+		lvs_stream_missed(&g->of[i]->stream, READ_ONCE(ns->servers_added));
+	spin_unlock_bh(&g->lock);
+}
+
 const struct lvs_sync_ops lvs_master_ops = {
 	.changed = lvs_sync_changed,
 	.used = lvs_sync_used,
 	.template_used = lvs_sync_template_used,
 	.seqadj_changed = lvs_sync_seqadj_changed,
 	.send = lvs_sync_send_record,
+	.copy_lost = lvs_sync_copy_lost,
 	.relay_to = lvs_peers_relay_to,
 	.relay_onward = lvs_peers_relay_onward,
 };

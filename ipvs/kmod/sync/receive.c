@@ -443,6 +443,9 @@ static __always_inline enum lvs_rx_result lvs_rx_apply(struct lvs_sync_rx *h, co
 		same = lvs_rx_is_same(cp, r);
 		idle = (u32)max((s32)(h->now - READ_ONCE(cp->lastuse)), 0);
 		stale = age != LVS_NO_AGE && lvs_sync_is_stale(age, idle, !same && lvs_conn_is_own(cp));
+		/* The records of its connections keep the copy of a template young, so its age proves nothing. */
+		if (unlikely(is_template) && !same && h->is_authentic && !lvs_conn_is_own(cp))
+			stale = false;
 		if (!h->is_authentic && unlikely(!(READ_ONCE(cp->flags) & LVS_CONN_UNCONFIRMED)) &&
 		    lvs_rx_is_forwarded(cp)) {
 			/* Another active director may have the connection now, and it may come back. */

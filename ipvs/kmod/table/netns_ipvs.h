@@ -132,6 +132,8 @@ struct lvs_sync_ops {
 	void (*seqadj_changed)(struct lvs_conn *cp);
 	/* The peers need a record of @cp: its UDP flow has begun, or its gate of full NAT has another number. */
 	void (*send)(struct lvs_conn *cp);
+	/* A connection from a peer has ended here, because its server was removed.  The peer may still have it. */
+	void (*copy_lost)(struct lvs_netns *ns);
 	/* Sends a copy of the packet to the peer with this share of the ports.  False: there is no session with it. */
 	bool (*relay_to)(struct lvs_ctx *x, u32 rank);
 	/* The same for the next peer in turn.  False: all directors have had the packet. */

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ipvs/sync.hpp"
 #include "lvsd/balancing/engine/impl.hpp"
 
 namespace lvs::engine {
@@ -19,6 +20,11 @@ void sooner(std::optional<Time>& due, Time time) {
 bool is_connection_oriented(const Service& service) {
     const auto& config = *service.status.config;
     return !config.fwmark && !config.has(model::Protocol::udp);
+}
+
+// Whether the master may have sessions that this director cannot take once their server has left the table.
+bool may_refuse_copies(const model::Config& config, const ServiceStatus& service) {
+    return ipvs::wants_sync(config) && service.uses_ipvs() && service.removes_failed();
 }
 
 struct Count {
@@ -168,6 +174,10 @@ void Engine::Impl::on_kernel(Time now, const ipvs::Table& table, Changes& out, c
                 add_count(count, table, key, status);
             if (!count.is_quiet) continue;  // read before the weight was written
 
+            // The master's youngest sessions may still be on their way.
+            const bool is_young = now - status.drain->since < kSyncDelay;
+            if (is_young && count.all + count.sessions == 0 && may_refuse_copies(config, service->status)) continue;
+
             if (service->status.config->runs_on(model::Planes::ipvs)) {
                 server.proxied = 0;  // a reload may have removed the routes
 
@@ -292,12 +302,26 @@ void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
     std::erase_if(leaving, [&service](const auto& each) { return each.get() == &service; });
 }
 
+void Engine::Impl::resume_drain(Time now, Service& service, std::size_t index, Changes& out) {
+    auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+    if (!server.drained || !server.drained_by_failure || server.health != Health::up) return;
+
+    const auto deadline = status.drain->deadline;
+    if (!may_refuse_copies(config, service.status) || (deadline && now >= *deadline)) return;
+
+    begin_drain(now, status, server, deadline);
+    selector().update_server(now, service, index, out);
+    settle(now, service);
+}
+
 // Erases removed servers that have drained. They are at the end of the list, so configured servers keep their indices.
 void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
     auto& statuses = service.status.servers;
     for (std::size_t i = service.servers.size(); i-- > 0;) {
         if (!drain_is_over(now, service, i)) continue;
         service.servers[i].drained = true;
+        service.servers[i].drained_by_failure = service.servers[i].health == Health::down;
         if (!statuses[i].is_leaving) continue;
 
         out.emplace_back(ServerChanged{service.status.config->name, statuses[i].address, false, ServerState::draining,

@@ -22,6 +22,7 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     for (const auto& [user, service] : slot.users) {
         const auto former_evidence = service->status.servers[user.second].evidence;
         selector().update_server(now, *service, user.second, out);
+        resume_drain(now, *service, user.second, out);
         after_verdict(now, *service, user.second, former_evidence, out);
         time_ramps(now, *service);
     }

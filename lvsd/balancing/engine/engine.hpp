@@ -62,13 +62,13 @@
 // still counts all servers, so one failed pool moves no address.
 //
 // Ports. If a server follows several listed ports, and a check connects to one of them, each has a health of its own.
-// TCP ports that no check names get an implied one. The server is up while one port passes the checks of the file. If
+// TCP ports without a check over TCP get an implied one. The server is up while one port passes the checks of the file. If
 // these only find nobody listening, a port that takes connections is enough. A port that is down leaves its own entry as
 // a failed server would, unless it is down on all servers in use. Ranges follow the server.
 //
 // Superseded. An entry is known by its first port or its mark, so a reload can replace it although its ports are still
-// served. It then stays with its service, or else with another that has one of them, with weight 0 and without a deadline, until its connections
-// have ended. These follow the health and the drains of their servers like any others.
+// served. It then stays until its connections have ended, with weight 0 and without a deadline. It belongs to its
+// service, or else to another that has one of its ports, and follows the health and the drains of that one's servers.
 //
 // A check with `via = "service"` has a via entry in desired(): an IPVS service for a firewall mark, with only the
 // checked server and the forwarding method of that server (via.hpp). Via entries also exist while the service is not
@@ -422,7 +422,8 @@ struct ServiceStatus {
     std::set<std::size_t> sticky_pools;                  // they have sessions; a service without routes is pool 0
     bool has_sorry_pools = false;                        // the sorry server takes the pools without a quorum
     std::vector<DeadPort> dead_ports;
-    std::uint64_t generation = 0;  // rises when it or one of its servers may have changed
+    std::set<std::uint16_t> scattered_ports;  // some servers lack them, and no server has all ports
+    std::uint64_t generation = 0;             // rises when it or one of its servers may have changed
 
     // Returns the keys that take new clients.
     [[nodiscard]] std::vector<ipvs::ServiceKey> configured_keys() const {
@@ -431,6 +432,13 @@ struct ServiceStatus {
 
     // Returns whether IPVS forwards for this service, alone or by late binding. It need not be active.
     [[nodiscard]] bool uses_ipvs() const { return config->runs_on(model::Planes::ipvs) || late != Late::no; }
+
+    // Returns whether a failed server leaves the table, in place of getting weight 0. IPVS cannot end the sessions of a
+    // server in any other way.
+    [[nodiscard]] bool removes_failed() const {
+        const bool has_templates = config->runs_on(model::Planes::ipvs) && !sticky_pools.empty();
+        return has_templates || config->on_failure == model::OnFailure::remove;
+    }
 
     // Whether a pool uses this one of its servers, if the server has a weight.
     [[nodiscard]] bool uses(std::size_t pool, const ServerStatus& server) const {

@@ -227,7 +227,7 @@ void update_spared(Time now, Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     auto& server = service.servers[index];
 
-    const bool would_close = removes_failed(service) && config.runs_on(model::Planes::layer4) &&
+    const bool would_close = service.status.removes_failed() && config.runs_on(model::Planes::layer4) &&
                              server.eligibility == Eligibility::down && !server.serves && !status.is_sorry;
     if (!would_close || server.fitness >= Fitness::gone || status.is_displaced || service.mode.sorry)
         server.spared_since.reset();

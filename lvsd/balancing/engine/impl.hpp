@@ -24,6 +24,9 @@ inline constexpr int kRampSteps = 10;
 // that are being set up.
 inline constexpr Duration kQuietTime = std::chrono::seconds(3);
 
+// The kernel's module tells the backup of a new connection only after 2 to 3 s (findings/ipvs-sync-delay.sh).
+inline constexpr Duration kSyncDelay = std::chrono::seconds(5);
+
 // A server is not ejected for this long after a check has disproved a report.
 inline constexpr Duration kEjectionHoldOff = std::chrono::seconds(30);
 // A check that runs because of reports runs at most this often.
@@ -98,6 +101,7 @@ struct Server {
     bool says_no = false;     // that check gets an answer, but the wrong one
     bool serves = false;
     bool drained = false;
+    bool drained_by_failure = false;  // it was down when its drain ended
     std::optional<Time> quiet_since;  // draining, and no established connections
     std::optional<Time> ramp_since;
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
@@ -392,9 +396,6 @@ void take_position(Time now, CheckSlot& slot, const std::optional<model::Positio
 
 // Returns the kind of the check with the reason of its last verdict, such as "tcp: connection refused".
 [[nodiscard]] std::string reason_of(const CheckSlot& slot);
-
-// Returns whether a failed server leaves the table, in place of getting weight 0.
-[[nodiscard]] bool removes_failed(const Service& service);
 
 // Returns whether the service has a sorry server that could serve.
 [[nodiscard]] bool is_sorry_ready(const Service& service);
@@ -703,6 +704,9 @@ struct Engine::Impl : EngineState {
     // has no servers left, so `service` may dangle afterwards.
     void reselect(Time now, Service& service, Changes& out);
 
+    // Lets a drain that a failure has ended go on, if the server is up again. Another director may still have its clients.
+    void resume_drain(Time now, Service& service, std::size_t index, Changes& out);
+
     // Marks the servers whose drain is over as drained. It erases the removed ones among them, and reports those in
     // `out`.
     void finish_drains(Time now, Service& service, Changes& out);
@@ -721,7 +725,8 @@ struct Engine::Impl : EngineState {
 
     // Lets the overrides follow their services to new names, and their host names to new addresses. It appends an
     // OverrideMoved or OverrideEnded for each that changes. Call it before the new services are built.
-    void move_overrides(const Successors& successors, Changes& out);
+    // Returns the services that have got an override in this way.
+    std::set<std::string> move_overrides(const Successors& successors, Changes& out);
 
     // Gives the server its stored overrides, and updates its service. It does nothing if the server is not configured.
     void apply_overrides(Time now, const ServerId& id, Changes& out);

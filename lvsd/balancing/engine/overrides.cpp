@@ -90,7 +90,7 @@ void Engine::Impl::set_overrides(Time now, const ServerId& server, Overrides val
 }
 
 // Call this before the new services are built: their servers then take their overrides.
-void Engine::Impl::move_overrides(const Successors& successors, Changes& out) {
+std::set<std::string> Engine::Impl::move_overrides(const Successors& successors, Changes& out) {
     OverrideMap moved, stayed;
     for (auto [id, value] : std::exchange(overrides, {})) {
         const auto successor = successors.find(id.first);
@@ -114,10 +114,15 @@ void Engine::Impl::move_overrides(const Successors& successors, Changes& out) {
         destination.emplace(std::move(next), std::move(value));
     }
 
+    std::set<std::string> receivers;
+    for (const auto& [id, value] : moved)
+        receivers.insert(id.first);
+
     moved.merge(stayed);  // a server that moves onto an address takes the place of an older override there
     expiries.clear();
     for (auto& [id, value] : moved)
         note_overrides(id, std::move(value));
+    return receivers;
 }
 
 void Engine::Impl::apply_overrides(Time now, const ServerId& id, Changes& out) {

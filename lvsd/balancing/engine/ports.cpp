@@ -10,11 +10,14 @@ namespace {
 
 constexpr std::array<std::string_view, 3> kKindsWithoutPort{"file", "icmp", "script"};
 
+constexpr std::array<std::string_view, 6> kKindsWithUdp{"dns", "quic", "radius", "sip", "stun", "udp"};
+
 // The checks of one port, summed up.
 struct PortHealth {
     const CheckSlot* failure = nullptr;
-    bool passes = true;  // false: a check has failed, or has no result yet
-    bool is_implied = false;
+    const CheckSlot* failure_of_file = nullptr;  // without the implied check
+    bool passes = true;                          // false: a check has failed, or has no result yet
+    bool has_check_of_file = false;
 };
 
 std::map<std::uint16_t, PortHealth> health_by_port(const Slots& slots, const Server& server) {
@@ -22,9 +25,12 @@ std::map<std::uint16_t, PortHealth> health_by_port(const Slots& slots, const Ser
     for (const auto& check : server.port_checks) {
         const auto& slot = slots.at(check.id);
         auto& port = ports[check.port];
-        port.is_implied = check.is_implied;
+        port.has_check_of_file |= !check.is_implied;
         port.passes &= slot.state == Health::up;
-        if (slot.state == Health::down && !slot.is_assumed) port.failure = &slot;
+        if (slot.state != Health::down || slot.is_assumed) continue;
+
+        if (!check.is_implied) port.failure_of_file = &slot;
+        port.failure = port.failure_of_file != nullptr ? port.failure_of_file : &slot;
     }
     return ports;
 }
@@ -34,12 +40,12 @@ bool has_working_port(const std::map<std::uint16_t, PortHealth>& ports) {
     bool takes_connections = false;
     bool has_fault = false;
     for (const auto& [number, port] : ports) {
-        if (port.is_implied) {
+        if (!port.has_check_of_file) {
             takes_connections |= port.passes;
-        } else if (port.failure == nullptr) {
+        } else if (port.failure_of_file == nullptr) {
             return true;
         } else {
-            has_fault |= port.failure->finding.condition != model::ServerCondition::gone;
+            has_fault |= port.failure_of_file->finding.condition != model::ServerCondition::gone;
         }
     }
     return takes_connections && !has_fault;
@@ -50,15 +56,19 @@ bool has_working_port(const std::map<std::uint16_t, PortHealth>& ports) {
 std::set<std::uint16_t> checked_ports(const model::VirtualService& service, const model::RealServer& server) {
     const bool may_differ = service.check_ports && service.runs_on(model::Planes::layer4) &&
                             service.select == model::Select::all && server.require == model::Require::all;
-    if (!may_differ || !server.follows_port) return {};
+    if (!may_differ || (!server.follows_port && service.has_port_besides(server.address.port))) return {};
 
     std::set<std::uint16_t> ports;
-    for (const auto& each : service.ports)
-        if (!each.is_range() && each.first.port != 0) ports.insert(each.first.port);
+    std::set<std::pair<model::Protocol, std::uint16_t>> listed;
+    for (const auto& each : service.ports) {
+        if (each.is_range() || each.is_all_ports()) continue;
+        ports.insert(each.first.port);
+        listed.emplace(each.protocol, each.first.port);
+    }
 
     // Without a check of one of them, nothing shows that this director can reach the ports of the server.
     const auto has_port = [&](const model::Check& check) { return port_of(check, server, ports).has_value(); };
-    if (ports.size() < 2 || std::ranges::none_of(server.checks, has_port)) return {};
+    if (listed.size() < 2 || std::ranges::none_of(server.checks, has_port)) return {};
     return ports;
 }
 
@@ -77,7 +87,8 @@ std::vector<model::Check> implied_checks(const model::VirtualService& service, c
     for (const auto& check : server.checks) {
         const auto port = port_of(check, server, ports);
         if (!port) continue;
-        unchecked.erase(*port);
+        if (!service.has(model::Protocol::udp) || !std::ranges::contains(kKindsWithUdp, check.kind))
+            unchecked.erase(*port);
         if (pattern == nullptr) pattern = &check;
     }
 
@@ -103,7 +114,7 @@ std::vector<CheckId> find_failed_ports(const Slots& slots, const Server& server,
         const auto* failure = ports.at(check.port).failure;
         if (failure == nullptr) continue;
         status.failed_ports[check.port] = reason_of(*failure);
-        std::erase(deciding, check.id);
+        if (slots.at(check.id).state != Health::up) std::erase(deciding, check.id);
     }
     return deciding;
 }

@@ -447,7 +447,9 @@ void Engine::Impl::configure(Time now, const model::Config& before, model::Confi
         live.insert_range(keys);
 
     yield_path_marks(now, live, out);
-    if (!overrides.empty()) move_overrides(successors_of(former, predecessors, config.services), out);
+    std::set<std::string> with_new_overrides;
+    if (!overrides.empty())
+        with_new_overrides = move_overrides(successors_of(former, predecessors, config.services), out);
     move_roles(before.routers);
     shrink_leaving(live);
 
@@ -460,7 +462,7 @@ void Engine::Impl::configure(Time now, const model::Config& before, model::Confi
         const bool stays_as_it_is = status != nullptr && is_unchanged(*status->config, of, same_marks) &&
                                     is_active(of) == status->is_active && late_of(of, status->late) == status->late &&
                                     sticky_pools_of(of, config.global) == status->sticky_pools &&
-                                    superseded[i] == status->superseded;
+                                    superseded[i] == status->superseded && !with_new_overrides.contains(of.name);
         if (stays_as_it_is) {
             status->config = &of;
             services.push_back(std::move(old[*predecessors[i]]));

@@ -160,6 +160,14 @@ const PortSupply& supply_beside(const Service& service, std::size_t index) {
     return found == service.mode.ports.end() ? kNone : found->second;
 }
 
+std::set<std::uint16_t> find_scattered_ports(const Service& service) {
+    std::set<std::uint16_t> ports;
+    for (const auto& [family, supply] : service.mode.ports)
+        for (const auto& [port, servers] : service.sums.failed_ports)
+            if (!supply.has_whole_server && !supply.dead_ports.contains(port)) ports.insert(port);
+    return ports;
+}
+
 Mode mode_of(const Service& service) {
     const auto& config = *service.status.config;
     const auto& sums = service.sums;
@@ -206,7 +214,7 @@ bool stops_gracefully(const Service& service, std::size_t index) {
 // Whether a failed or ejected server must leave the table, because with weight 0 it would keep its UDP flows or the new
 // connections of its sessions. An ejection is too little proof to cut connections.
 bool strands_clients(const Service& service, std::size_t index) {
-    if (!removes_failed(service)) return false;
+    if (!service.status.removes_failed()) return false;
 
     const auto& server = service.servers[index];
     const bool has_failed = server.health == Health::down && !stops_gracefully(service, index);
@@ -224,7 +232,7 @@ bool stays(const Service& service, std::size_t index) {
     const bool returns_with_sessions = server.unconfirmed && server.health != Health::down && server.may_have_sessions;
     if (!server.serves && !is_draining(status, server) && !returns_with_sessions) {
         if (server.eligibility == Eligibility::out || status.is_sorry) return false;
-        if (server.eligibility != Eligibility::ready && !removes_failed(service)) return true;
+        if (server.eligibility != Eligibility::ready && !service.status.removes_failed()) return true;
         if (server.eligibility != Eligibility::ready && !server.is_back && !server.spared_since) return false;
     }
     return !model::refuses_at_zero(config);
@@ -338,13 +346,6 @@ std::string reason_of(const CheckSlot& slot) {
     const auto& via_mark = slot.wanted.via_mark;
     const auto how = via_mark ? fmt::format(" through the service ({})", model::to_string(via_mark->forward)) : "";
     return fmt::format("{}{}: {}", slot.wanted.check->kind, how, slot.reason);
-}
-
-// IPVS cannot end the sessions of a server in any other way.
-bool removes_failed(const Service& service) {
-    const auto& config = *service.status.config;
-    const bool has_templates = config.runs_on(model::Planes::ipvs) && !service.status.sticky_pools.empty();
-    return has_templates || config.on_failure == model::OnFailure::remove;
 }
 
 bool is_sorry_ready(const Service& service) {
@@ -677,6 +678,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     for (const auto& [family, supply] : service.mode.ports)
         for (const auto port : supply.dead_ports)
             status.dead_ports.push_back({port, family});
+    status.scattered_ports = find_scattered_ports(service);
 
     const auto avoided = ejected_and_down(service);
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
@@ -753,7 +755,7 @@ bool ServerSelector::write_server(const ipvs::ServiceKey& key, ipvs::Service& en
 
     const bool lacks_port = lacks_port_of(key, service, index);
     if (is_only_proxied || (status.effective_weight == 0 && !stays(service, index)) ||
-        (lacks_port && removes_failed(service)))
+        (lacks_port && service.status.removes_failed()))
         return entry.dests.erase(dest) != 0;
 
     auto settings = server.dest;

@@ -48,6 +48,9 @@ struct SendConnections {
     bool verifies = false;  // ask the other directors whether they have arrived
 };
 
+// Asks the master for all its connections, because this director has dropped those of a server that is back now.
+struct FetchConnections {};
+
 // Lists the TCP sessions of servers that are about to leave the table. SessionsListed answers. Only one runs at a time.
 struct ListSessions {
     ipvs::Departures departures;
@@ -56,6 +59,7 @@ struct ListSessions {
 // Resets the listed sessions, whose servers have now left the table.
 struct ResetSessions {};
 
-using TableEffect = std::variant<engine::Patch, ReadTable, ReadServices, SendConnections, ListSessions, ResetSessions>;
+using TableEffect = std::variant<engine::Patch, ReadTable, ReadServices, SendConnections, FetchConnections,
+                                 ListSessions, ResetSessions>;
 
 }  // namespace lvs::director

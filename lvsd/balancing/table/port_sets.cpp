@@ -115,15 +115,17 @@ std::optional<Fwmark> PortSets::free_mark(const model::VirtualService& service) 
     return Fwmark::make(mark);
 }
 
-ipvs::PortMarks port_marks_of(const model::Config& config) {
+ipvs::PortMarks port_marks_of(const model::Config& config, const PortsByService& scattered) {
     ipvs::PortMarks marks{.check_mark = config.global.check_mark};
     for (const auto& service : config.services) {
         if (service.fwmark) marks.service_marks.insert(service.fwmark->value());
         if (!service.port_set.mark) continue;
 
+        const auto unmarked = scattered.find(service.name);
         for (const auto& entry : entries_of(service)) {
             const ipvs::FwmarkKey mark{entry.first.address.family(), service.port_set.mark->value()};
-            if (entry.is_range() || may_share_sessions(service))
+            const bool is_scattered = unmarked != scattered.end() && unmarked->second.contains(entry.first.port);
+            if (entry.is_range() || (may_share_sessions(service) && !is_scattered))
                 marks.sets[mark].push_back({ipvs::key_of(entry), entry.last_port});
         }
     }

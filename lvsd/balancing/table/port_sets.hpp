@@ -38,7 +38,10 @@ private:
     bool has_nftables_;
 };
 
-// Returns the rules for nftables that the resolved services need.
-[[nodiscard]] ipvs::PortMarks port_marks_of(const model::Config& config);
+using PortsByService = std::map<std::string, std::set<std::uint16_t>>;
+
+// Returns the rules for nftables that the resolved services need. A mark has one set of servers, so the listed ports in
+// `scattered` get none: their own entries lead to the servers that have them.
+[[nodiscard]] ipvs::PortMarks port_marks_of(const model::Config& config, const PortsByService& scattered = {});
 
 }  // namespace lvs::director

@@ -65,6 +65,13 @@ std::vector<ipvs::ClientFilter> client_filters(const engine::Engine& engine) {
     return result;
 }
 
+PortsByService scattered_ports(const engine::Engine& engine) {
+    PortsByService ports;
+    for (const auto* service : engine.service_list())
+        if (!service->scattered_ports.empty()) ports.emplace(service->config->name, service->scattered_ports);
+    return ports;
+}
+
 }  // namespace
 
 TableWriter::TableWriter(RunningConfig& config, const HostMonitor& host, const Lifecycle& lifecycle,
@@ -155,7 +162,9 @@ void TableWriter::derive() {
     if (special_entries_.catch_up(config_.resolutions() + engine_.via_generation()))
         list_special_entries(engine_, own_);
     if (has_other_servers) client_filters_ = client_filters(engine_);
-    if (has_other_servers || (has_other_states && config_.resolution().needs_proxy)) derive_settings();
+
+    const bool follows_states = config_.resolution().needs_proxy || has_marks_;
+    if (has_other_servers || (has_other_states && follows_states)) derive_settings();
 }
 
 void TableWriter::derive_settings() {
@@ -167,7 +176,11 @@ void TableWriter::derive_settings() {
     const bool uses_nftables = !source_nat.sources.empty() ||
                                (host_.facts().full_nat.is_stock() && handoff_->sysctls.contains(ipvs::kConntrack));
 
-    const std::tuple sources{config_.resolutions(), binds_late, uses_nftables};
+    const auto has_mark = [](const auto& each) { return each.port_set.mark.has_value(); };
+    has_marks_ = std::ranges::any_of(config.services, has_mark);
+    const auto scattered = has_marks_ ? scattered_ports(engine_) : PortsByService();
+
+    const std::tuple sources{config_.resolutions(), binds_late, uses_nftables, scattered};
     if (sources == settings_sources_) return;
     settings_sources_ = sources;
 
@@ -183,7 +196,7 @@ void TableWriter::derive_settings() {
                      .has_lasting_flows = std::ranges::any_of(config.services, model::has_lasting_flows),
                      .source_nat = uses_nftables ? std::optional(source_nat) : std::nullopt,
                      .client_filters = client_filters_,
-                     .port_marks = port_marks_of(config)});
+                     .port_marks = port_marks_of(config, scattered)});
 }
 
 // ---- handoff and status -----------------------------------------------------------------------------------

@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "lvsd/balancing/table/closing.hpp"
+#include "lvsd/balancing/table/port_sets.hpp"
 #include "lvsd/director/lifecycle.hpp"
 
 namespace lvs::director {
@@ -67,8 +68,9 @@ private:
     std::set<ipvs::ServiceKey> fenced_;  // the services that have lost their server to `expiring`
     LastSeen patched_, derived_;         // the engine's generation
     LastSeen reload_, resolution_, special_entries_;
-    std::vector<ipvs::ClientFilter> client_filters_;            // as of `resolution_`
-    std::tuple<std::uint64_t, bool, bool> settings_sources_{};  // as of the last derive_settings()
+    std::vector<ipvs::ClientFilter> client_filters_;                            // as of `resolution_`
+    std::tuple<std::uint64_t, bool, bool, PortsByService> settings_sources_{};  // as of the last derive_settings()
+    bool has_marks_ = false;                                                    // a service has a PortSet::mark
 };
 
 }  // namespace lvs::director

@@ -179,7 +179,7 @@ private:
         for (const auto* entry : entries_) {
             const auto* key = std::get_if<ipvs::AddressKey>(&entry->first);
             const bool is_udp =
-                key != nullptr ? key->protocol == model::Protocol::udp : config_.has_only(model::Protocol::udp);
+                key != nullptr ? key->protocol == model::Protocol::udp : config_.has(model::Protocol::udp);
 
             add(counters, entry->second.counters);
             for (const auto& [server, dest] : entry->second.dests) {

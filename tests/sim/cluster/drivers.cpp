@@ -100,7 +100,7 @@ void Daemon::connect_balancing() {
     };
     table_driver_.on_effect = [this](TableEffect& effect) {
         std::visit(Overloaded{[this](engine::Patch& patch) { change_table(std::move(patch)); }, [](ResetSessions&) {},
-                              [this](auto& each) { this->carry_out(each); }},
+                              [](FetchConnections&) {}, [this](auto& each) { this->carry_out(each); }},
                    effect);
     };
     table_driver_.on_stop = [this] {

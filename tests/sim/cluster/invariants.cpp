@@ -79,9 +79,12 @@ std::pair<const model::VirtualService*, const model::RealServer*> find_server(
         if (std::ranges::count(engine::service_keys(service), key) == 0) continue;
         const model::RealServer* found = nullptr;
         each_server(service, [&](const model::RealServer& server) {
-            const bool has_name = dns != nullptr && !server.host.empty() &&
-                                  Endpoint{dns->at(server.host), server.address.port} == address;
-            if (server.address == address || (found == nullptr && has_name)) found = &server;
+            const auto* entry = std::get_if<ipvs::AddressKey>(&key);
+            const auto port = server.follows_port && entry != nullptr ? entry->address.port : server.address.port;
+            if (port != address.port) return;
+
+            const bool has_name = dns != nullptr && !server.host.empty() && dns->at(server.host) == address.address;
+            if (server.address.address == address.address || (found == nullptr && has_name)) found = &server;
         });
         return {&service, found};
     }
@@ -429,7 +432,7 @@ void World::check_settled(Host& host) {
     for (const auto& known :
          desired.handoff->choices)  // an override of the master can decide; see check_same_choices()
         if (config_.cluster.channel) fresh.follow(now, known.service, known.choice.server, false, changes);
-    fresh.on_kernel(now, {}, changes);
+    fresh.on_kernel(now + 1min, {}, changes);  // a young drain does not trust an empty table
     fresh.advance(now + 1h, changes);
     auto table = host.table;
     if (host.may_have_lost_state)

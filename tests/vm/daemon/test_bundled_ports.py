@@ -180,6 +180,27 @@ def test_a_closed_port_of_a_range_moves_no_session(make_site):
     assert site.ask(CLIENTS[0], UDP, 7002) == server
 
 
+def test_a_session_that_begins_on_a_closed_port_has_one_server_on_both_directors(make_site):
+    site = make_site(stock.VOICE, stock.PERSISTENT, directors=2)
+    for client in CLIENTS:
+        listen(site, client).sendto(b"?", (VIP, 7001))
+    servers = {client: site.ask(client, TCP, 5060) for client in CLIENTS}
+    site.wait_for_copies()
+
+    site.cut_off_master()
+    assert {client: site.ask(client, UDP, 7002) for client in CLIENTS} == servers
+
+
+def test_a_server_that_loses_the_first_port_keeps_the_sessions_of_the_others(make_site):
+    site = make_site(["5060", "143"], stock.PERSISTENT, 'scheduler = "rr"')
+    servers = {client: site.ask(client, TCP, 143) for client in CLIENTS}
+
+    site.servers["s1"].sockets[0].shutdown(socket.SHUT_RDWR)
+    site.wait_for_service("degraded")
+    wait_for(lambda: not site.has_server("s1", 5060), 30, "s1 has lost the port")
+    assert {client: site.ask(client, TCP, 143) for client in stock.RETURNING} == servers
+
+
 def test_the_users_of_a_group_share_sessions(make_site):
     site = make_site(
         ["5060"], 'groups = ["both"]', 'scheduler = "rr"', f"[server_group.both]\nservers = []\n{stock.PERSISTENT}"

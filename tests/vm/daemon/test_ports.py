@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A service is a set of ports. test_bundled_ports.py runs the same cases on our module."""
 
+import re
 import socket
 from pathlib import Path
 
@@ -44,6 +45,9 @@ check = {{ kind = "tcp", interval = "500ms", timeout = "5s", fall = 1, rise = 1 
 
     def is_written(self, name: str, director) -> bool:
         return "proxy" in self.own_keys or self.cluster[name].address() in director.node.run(["ipvsadm", "-Ln"]).stdout
+
+    def has_server(self, name: str, port: int) -> bool:
+        return f"{self.cluster[name].address()}:{port}" in self.master.node.run(["ipvsadm", "-Ln"]).stdout
 
     def start_imap(self, name: str) -> None:
         server = self.servers[name]
@@ -195,6 +199,31 @@ def test_a_dead_port_stops_only_itself(make_site, keys, forward):
     site.wait_for_service("failing")
     assert "port 143 is down on all servers" in site.service()["reason"]
     assert all(site.ask(client, TCP, 5060) for client in CLIENTS)
+
+
+def test_each_port_finds_a_server_although_no_server_has_all_ports(make_site):
+    site = make_site(["5060", "143"], PERSISTENT, 'scheduler = "rr"', "retry = false")
+    site.stop_imap("s1")
+    site.stop_imap("s2")
+    site.servers["s3"].sockets[0].shutdown(socket.SHUT_RDWR)
+
+    def servers_of(port: int) -> set:
+        return {site.ask(client, TCP, port) for client in CLIENTS}
+
+    wait_for(lambda: servers_of(143) == {"s3"} and servers_of(5060) == {"s1", "s2"}, 60, "no client is refused")
+
+
+def test_in_sync_counts_the_udp_flows_of_a_set_with_tcp(make_site):
+    site = make_site(VOICE, PERSISTENT, directors=2)
+    site.wait_until_served(UDP, 7002)
+    for client in CLIENTS:
+        site.ask(client, UDP, 7002)
+
+    def count_copies() -> int:
+        found = re.search(r"(\d+) at d2, in sync", site.master.lvsctl("status").stdout)
+        return int(found[1]) if found else 0
+
+    wait_for(lambda: count_copies() > len(CLIENTS), 60, "the status counts them")
 
 
 @pytest.mark.parametrize("forward", ["nat", "fullnat"])

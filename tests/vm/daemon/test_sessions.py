@@ -217,6 +217,21 @@ check = {{ kind = "tcp", port = {HEALTH_PORT}, interval = "500ms", timeout = "5s
 
         wait_for(lacks_none, 30, "the backup has all flows and sessions")
 
+    def fail_for_backup(self, name: str) -> None:
+        """For a while, only the backup cannot reach the server."""
+        backup, state = self.backup(), self.shown(name)["state"]
+        rule = f"ip daddr {self.cluster[name].address()} tcp dport {HEALTH_PORT} reject with tcp reset"
+        backup.node.run(["nft", f"table ip cut {{ chain out {{ type filter hook output priority 0; {rule}; }}; }}"])
+
+        def has_copies() -> bool:
+            rows = backup.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout
+            return socket.inet_aton(self.cluster[name].address()).hex().upper() in rows
+
+        wait_for(lambda: self.shown(name, backup)["state"] in ("down", "drained"), 60, "the backup has lost the server")
+        wait_for(lambda: not has_copies(), 30, "the backup has dropped its connections")
+        backup.node.run(["nft", "delete table ip cut"])
+        self.wait_until(name, state)
+
     def switch_over(self) -> None:
         self.master.lvsctl("switchover")
         self.master = self.backup()
@@ -345,6 +360,19 @@ def test_a_server_reaches_its_silent_clients_after_a_failover(make_site, keys):
         assert phone.flows[0].recv(100) == b"INVITE"
 
 
+@pytest.mark.parametrize("prepare", [lambda site: None, drain], ids=["serving", "draining"])
+def test_a_backup_that_has_lost_a_server_gets_its_sessions_again(make_site, prepare):
+    site = make_site("ipvs-set", directors=2)
+    session = site.session_on("s1")
+    prepare(site)
+    site.wait_for_copies()
+
+    site.fail_for_backup("s1")
+    site.wait_for_copies()
+    site.cut_off_master()
+    assert session.servers() == {"s1"}
+
+
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("plane", ["ipvs-udp", "ipvs-set"])
 def test_no_history_splits_or_ends_a_session(make_site, plane):
@@ -391,6 +419,9 @@ def test_no_history_splits_or_ends_a_session(make_site, plane):
             site.wait_for_copies()
         if chance.random() < 0.25 and has_backup:
             site.switch_over()
+        elif step % 4 == 3 and has_backup and has_our_module() and states[name] in ("up", "drained"):
+            site.fail_for_backup(name)
+            site.wait_for_copies()
         elif states[name] != "up":
             bring_back(name)
         elif not is_last and any(each.server == name for each in site.sessions):

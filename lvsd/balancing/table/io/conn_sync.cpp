@@ -182,6 +182,11 @@ void ConnSync::send_all(std::function<void()> done) {
                          });
 }
 
+void ConnSync::fetch_all() {
+    has_gap_ |= !peer_channel_.has_connections();
+    reconcile_soon();
+}
+
 void ConnSync::send_and_verify(Verified done) {
     if (verification_) {
         done("another switchover is in progress");

@@ -70,6 +70,9 @@ public:
     // unless both daemons run, or if our module reaches all peers by itself.
     void send_all(std::function<void()> done);
 
+    // Lets a backup ask the master for all connections again. Nothing waits for them.
+    void fetch_all();
+
     // Does send_all(), and then asks the other directors for a sample of the connections. The argument of `done` says
     // why a failover would break connections; it is empty if they have arrived.
     using Verified = std::function<void(const std::string& error)>;

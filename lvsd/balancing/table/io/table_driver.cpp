@@ -43,6 +43,7 @@ void TableDriver::perform(TableEffect effect, const Desired& desired) {
                           [&](ReadTable) { kernel_.read_table(); },
                           [&](ReadServices& read) { reconciler.reconcile_services(std::move(read.keys)); },
                           [&](const SendConnections& request) { send(request); },
+                          [&](FetchConnections) { conn_sync_.fetch_all(); },
                           [&](ListSessions& list) { sessions_.list(std::move(list.departures), has_source_nat); },
                           [&](ResetSessions) { sessions_.reset(); }},
                effect);

@@ -131,6 +131,23 @@ TEST(Ports, NoCheckIsImpliedWithoutOneOfAListedPortOrWithTheKey) {
     EXPECT_EQ(count_checks({.kind = "tcp", .via = model::Via::service}, true), 1U);
 }
 
+TEST(Ports, ACheckOverUdpDoesNotSpeakForTcpOnItsPort) {
+    auto voice =
+        service("voice", "192.0.2.10:5060",
+                {server("10.0.0.1:5060", 1, {{.kind = "sip"}}), server("10.0.0.2:5060", 1, {{.kind = "sip"}})});
+    voice.ports.push_back({*parse_endpoint("192.0.2.10:5060"), model::Protocol::udp});
+    Engine engine;
+    Changes changes;
+    engine.configure(Time(), config_of({voice}), changes);
+    for (const auto& each : engine.checks()) {
+        const bool is_closed = each.check->kind == "tcp" && each.target == parse_endpoint("10.0.0.1:5060");
+        engine.on_verdict(Time(), each.id, !is_closed, "said so", changes);
+    }
+
+    EXPECT_EQ(dests(engine, "192.0.2.10:5060"), "10.0.0.1:5060=0 10.0.0.2:5060=1");
+    EXPECT_EQ(engine.service("voice")->state, ServiceState::degraded);
+}
+
 TEST(Ports, ChecksOfListedPortsSendTheProxyHeader) {
     MailSite site(1);
     site.of.proxy.proxy_protocol = model::ProxyProtocol::v2;
@@ -242,6 +259,15 @@ TEST(Ports, TheEntryOfASplitRangeStaysWithItsServiceUntilThatLosesItsPorts) {
     site.of.ports.pop_back();
     reload_and_wait();
     EXPECT_EQ(dests(site.engine, "192.0.2.10:7000"), "absent");
+}
+
+TEST(Ports, ADrainFromADirectorWithAnotherFirstPortHoldsOnceItHasMoved) {
+    MailSite site;
+    site.start();
+    site.engine.set_admin(site.now, {"mail", *parse_endpoint("10.0.0.1:143")}, AdminOverride{}, site.changes);
+
+    site.engine.configure(site.now, config_of({site.of}), site.changes);
+    EXPECT_EQ(site.serving(25), "2");
 }
 
 TEST(Ports, ARemovedServiceGivesUpItsRange) {
