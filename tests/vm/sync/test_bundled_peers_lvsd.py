@@ -36,8 +36,12 @@ def test_connections_survive_a_failover_after_a_new_key_and_a_drain_holds(make_c
             client = stack.enter_context(
                 cluster["c1"].in_namespace(lambda: socket.create_connection((vip, 80), timeout=20))
             )
-            listener = select.select(listeners, [], [], 20)[0][0]
-            return client, stack.enter_context(listener.accept()[0]), listeners.index(listener)
+            while True:  # the health checks connect, too
+                listener = select.select(listeners, [], [], 20)[0][0]
+                end, peer = listener.accept()
+                stack.enter_context(end)
+                if peer == client.getsockname():
+                    return client, end, listeners.index(listener)
 
         first.wait_routers("master", 60)
         wait_for(lambda: "authenticated" in first.log() and not first.alerts(), 60, "the pair is healthy")
