@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Pairs the director's items of the replicated sets with the messages of items.proto.
+// Pairs the director's items of the replicated sets, and its reports, with the messages of items.proto.
 #include <lvsd/cluster/items.pb.h>
 
 #include "lvsd/balancing/clients/blocks.hpp"
@@ -8,6 +8,7 @@
 #include "lvsd/balancing/lists/server_lists.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/balancing/servers/server_orders.hpp"
+#include "lvsd/balancing/servers/shared_drains.hpp"
 #include "lvsd/certificates/acme_orders.hpp"
 #include "lvsd/certificates/shared_files.hpp"
 #include "lvsd/certificates/ticket_keys.hpp"
@@ -23,6 +24,8 @@ LVS_PROTO_FIELDS(model::ListId, name, family, is_srv, name_servers, provider);
 LVS_PROTO_FIELDS(model::ListedServer, address, priority, weight, host, is_terminating);
 LVS_PROTO_FIELDS(director::StoredList, id, servers, director);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor, is_distinguishable);
+LVS_PROTO_FIELDS(director::ReportedDrain, service, server, forward, follows_port, timeout);
+LVS_PROTO_FIELDS(director::DrainReport, drains);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
 LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
@@ -42,6 +45,7 @@ LVS_ENCODING(director, ServerOrder);
 LVS_ENCODING(director, AddedServer);
 LVS_ENCODING(director, StoredList);
 LVS_ENCODING(director, DeposedServer);
+LVS_ENCODING(director, DrainReport);
 LVS_ENCODING(director, BlockedClient);
 LVS_ENCODING(director, SharedFile);
 LVS_ENCODING(director, TicketKey);

@@ -10,7 +10,8 @@ set(parts
     balancing/lists/added_servers.cpp balancing/lists/memberships.cpp balancing/lists/server_lists.cpp
     balancing/servers/check_waits.cpp balancing/servers/choices.cpp
     balancing/servers/primaries.cpp balancing/servers/server_commands.cpp balancing/servers/server_guard.cpp
-    balancing/servers/server_orders.cpp balancing/table/closing.cpp balancing/table/failed_clients.cpp
+    balancing/servers/server_orders.cpp balancing/servers/shared_drains.cpp
+    balancing/table/closing.cpp balancing/table/failed_clients.cpp
     balancing/table/full_nat.cpp balancing/table/kernel_status.cpp balancing/table/table_writer.cpp
     balancing/table/port_sets.cpp balancing/table/traffic.cpp
     certificates/acme_orders.cpp certificates/acme_pauses.cpp certificates/certificates.cpp

@@ -180,6 +180,7 @@ void Director::update(Time now, const Observed& observed) {
 
     config_.update_orders(now);
     poller_.update(now, observed);
+    config_.update_drains(now);
     flows_.update(now);
     paths_.update(now);
     config_.update_choices(now, observed);

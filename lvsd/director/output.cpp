@@ -2,25 +2,10 @@
 #include "lvsd/director/output.hpp"
 
 #include <algorithm>
-#include <functional>
 
 #include "lvsd/api/commands/replies.hpp"
 
 namespace lvs::director {
-namespace {
-
-// Whether the change brings a server back into the kernel's table, which it had left with all its connections.
-bool reenters_table(const engine::Engine& engine, const engine::Change& change) {
-    using enum engine::ServerState;
-    const auto* server = std::get_if<engine::ServerChanged>(&change);
-    if (server == nullptr) return false;
-
-    const bool has_recovered = server->from == down || (server->from == drained && server->to == draining);
-    const auto* service = has_recovered ? engine.service(server->service) : nullptr;
-    return service != nullptr && service->uses_ipvs() && service->removes_failed();
-}
-
-}  // namespace
 
 events::Event by_user(events::Event event, const std::string& user) {
     const auto is_user = [](const auto& detail) { return detail.first == "user"; };
@@ -38,9 +23,7 @@ void Output::emit_changes() {
         if (const auto* server = std::get_if<engine::ServerChanged>(&change);
             server && server->from == engine::ServerState::down)
             returned.insert(server->server.address);
-    const bool lacks_connections = std::ranges::any_of(changes_, std::bind_front(reenters_table, std::cref(engine_)));
     outbox_.effects.emplace_back(EmitChanges{std::exchange(changes_, {})});
-    if (lacks_connections) outbox_.effects.emplace_back(FetchConnections{});
 
     if (returned.empty()) return;
     const auto has_returned = [&returned](const Prefix& network) {

@@ -29,6 +29,10 @@ auto kinds_of_servers(const model::VirtualService& service) {
     return kinds;
 }
 
+bool has_port_mark(const model::VirtualService& service) {
+    return service.port_set.mark.has_value();
+}
+
 bool has_same_shape(const model::VirtualService& a, const model::VirtualService& b) {
     return a.plane == b.plane && a.shares_sources == b.shares_sources && a.port_set == b.port_set &&
            a.sorry_server.has_value() == b.sorry_server.has_value() && kinds_of_servers(a) == kinds_of_servers(b);
@@ -144,6 +148,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     out_.transitions().configure(engine_.config());
     follow_servers_with_orders(now);
     primaries_.after_configure(now, is_reload);
+    drains_.after_configure();
     choices_.configure(engine_.config());
 
     // The table waits a step, and by then servers with a new address have their paths.
@@ -151,6 +156,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
 
     next.needs_ipvs = engine_.config().uses(model::Planes::ipvs);
     next.needs_proxy = engine_.config().uses(model::Planes::proxy);
+    next.has_port_marks = std::ranges::any_of(engine_.config().services, has_port_mark);
     resolution_.replace(std::move(next));
     resolved_.catch_up(host_generation());
     own_.resolutions = resolutions();

@@ -17,6 +17,7 @@
 #include "lvsd/balancing/lists/memberships.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/balancing/servers/server_orders.hpp"
+#include "lvsd/balancing/servers/shared_drains.hpp"
 #include "lvsd/cluster/cluster_agent.hpp"
 #include "lvsd/director/handoff/handoff_writer.hpp"
 #include "lvsd/host/host_monitor.hpp"
@@ -30,6 +31,7 @@ public:
     struct Resolution {  // describes the engine's copy
         FullNat full_nat{};
         bool needs_ipvs = false, needs_proxy = false;
+        bool has_port_marks = false;  // a service has a PortSet::mark
     };
 
     // Restores the engine from the handoff. The engine has no configuration until the first commit().
@@ -55,6 +57,9 @@ public:
 
     // Applies the operators' orders for servers to the engine. It does nothing while the engine's copy is outdated.
     void update_orders(Time now);
+
+    // Shares the running drains with the other members. Call it after all that can begin or end a drain.
+    void update_drains(Time now) { drains_.update(now, out_.desired().is_serving()); }
 
     // Chooses the server of each service with `select = "one"`, and sets DesiredConfig::choices.
     void update_choices(Time now, const Observed& observed);
@@ -134,6 +139,7 @@ private:
     std::set<std::string> outdated_;          // the names of services
     std::set<std::string> removed_services_;  // their own lists wait until the configuration is firm
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};
+    SharedDrains drains_{cluster_.replica(), engine_, out_.changes()};
     Choices choices_;
     Primaries primaries_{cluster_.replica(), engine_, out_.changes()};
     LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_, recorded_departures_;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "ipvs/sync.hpp"
@@ -55,6 +56,7 @@ void update_sessions(Time now, Service& service, std::size_t index, const Engine
     const auto has_cookie = [](const model::HttpRoute& route) { return !sticky_cookie(route.action).empty(); };
     const bool are_gone = count.sessions == 0 && std::ranges::none_of(config.routes, has_cookie);
     const bool are_silent = now - sessions.last_request >= config.drain_timeout;
+    if (service.servers[index].drains_on_master) sessions.have_ended = false;  // it can get them again
     if (are_gone || (are_silent && !service.status.servers[index].drain->deadline)) sessions.have_ended = true;
 }
 
@@ -93,6 +95,7 @@ void begin_drain(Time now, ServerStatus& status, Server& server, std::optional<T
 void end_drain(ServerStatus& status, Server& server) {
     status.drain.reset();
     server.drained = false;
+    server.drains_on_master = false;
     server.quiet_since.reset();
 }
 
@@ -113,7 +116,7 @@ bool has_sessions(const Service& service, std::size_t index) {
 bool drain_is_over(Time now, const Service& service, std::size_t index) {
     const auto& status = service.status.servers[index];
     const auto& server = service.servers[index];
-    if (!is_draining(status, server)) return false;
+    if (!is_draining(status, server) || server.drains_on_master) return false;
     if (status.drain->deadline && now >= *status.drain->deadline) return true;
     if (has_sessions(service, index)) return false;  // a session can be without a connection for a while
     if (status.drain->connections == 0U) return true;
@@ -142,7 +145,7 @@ std::optional<Time> next_due(Time now, const Service& service) {
     for (std::size_t i = 0; i < service.servers.size(); ++i) {
         const auto& status = service.status.servers[i];
         const auto& server = service.servers[i];
-        if (is_draining(status, server)) {
+        if (is_draining(status, server) && !server.drains_on_master) {
             if (status.drain->deadline) sooner(due, *status.drain->deadline);
             if (server.quiet_since && !has_sessions(service, i)) sooner(due, *server.quiet_since + kQuietTime);
         }
@@ -218,6 +221,51 @@ bool Engine::on_proxy(Time now, const Requests& requests, Changes& out) {
         impl_->reselect(now, *service, out);
     }
     return !services.empty();
+}
+
+// ---- the drains of the master -----------------------------------------------------------------------------
+
+Drains Engine::drains() const {
+    Drains drains;
+    for (const auto* service : impl_->draining) {
+        if (service->status.is_leaving || !service->status.uses_ipvs()) continue;
+
+        for (const auto& [status, server] : std::views::zip(service->status.servers, service->servers))
+            if (is_draining(status, server))
+                drains[service->status.config->name][status.address] = {status.forward, status.follows_port,
+                                                                        status.drain->deadline};
+    }
+    return drains;
+}
+
+void Engine::follow_drains(Time now, const Drains& drains, Changes& out) {
+    auto by_service = drains;
+    for (const auto* service : impl_->draining)
+        by_service.try_emplace(service->status.config->name);
+
+    for (auto& [name, of_service] : by_service) {
+        const auto service = impl_->by_name.find(name);
+        if (service != impl_->by_name.end()) impl_->follow_drains(now, *service->second, std::move(of_service), out);
+    }
+}
+
+void Engine::Impl::follow_drains(Time now, Service& service, std::map<Endpoint, Drain> drains, Changes& out) {
+    if (!service.status.uses_ipvs()) drains.clear();
+
+    bool has_changed = false;
+    for (auto [status, server] : std::views::zip(service.status.servers, service.servers)) {
+        const bool is_reported = drains.erase(status.address) != 0;
+        const bool follows = is_reported && status.drain;
+        if (server.drains_on_master == follows) continue;
+
+        if (follows && server.drained) begin_drain(now, status, server, status.drain->deadline);
+        server.drains_on_master = follows;
+        has_changed = true;
+    }
+
+    for (const auto& [address, drain] : drains)
+        adopt_leaving(now, service, address, drain);
+    if (has_changed || !drains.empty()) reselect(now, service, out);
 }
 
 // ---- time -------------------------------------------------------------------------------------------------
@@ -302,26 +350,12 @@ void Engine::Impl::reselect(Time now, Service& service, Changes& out) {
     std::erase_if(leaving, [&service](const auto& each) { return each.get() == &service; });
 }
 
-void Engine::Impl::resume_drain(Time now, Service& service, std::size_t index, Changes& out) {
-    auto& status = service.status.servers[index];
-    auto& server = service.servers[index];
-    if (!server.drained || !server.drained_by_failure || server.health != Health::up) return;
-
-    const auto deadline = status.drain->deadline;
-    if (!may_refuse_copies(config, service.status) || (deadline && now >= *deadline)) return;
-
-    begin_drain(now, status, server, deadline);
-    selector().update_server(now, service, index, out);
-    settle(now, service);
-}
-
 // Erases removed servers that have drained. They are at the end of the list, so configured servers keep their indices.
 void Engine::Impl::finish_drains(Time now, Service& service, Changes& out) {
     auto& statuses = service.status.servers;
     for (std::size_t i = service.servers.size(); i-- > 0;) {
         if (!drain_is_over(now, service, i)) continue;
         service.servers[i].drained = true;
-        service.servers[i].drained_by_failure = service.servers[i].health == Health::down;
         if (!statuses[i].is_leaving) continue;
 
         out.emplace_back(ServerChanged{service.status.config->name, statuses[i].address, false, ServerState::draining,

@@ -22,7 +22,6 @@ void Engine::Impl::on_verdict(Time now, CheckId id, const Verdict& verdict, Chan
     for (const auto& [user, service] : slot.users) {
         const auto former_evidence = service->status.servers[user.second].evidence;
         selector().update_server(now, *service, user.second, out);
-        resume_drain(now, *service, user.second, out);
         after_verdict(now, *service, user.second, former_evidence, out);
         time_ramps(now, *service);
     }
@@ -163,6 +162,10 @@ std::uint64_t Engine::generation() const {
 
 std::uint64_t Engine::run_generation() const {
     return impl_->generation + impl_->transitions;
+}
+
+std::uint64_t Engine::reentries() const {
+    return impl_->reentries;
 }
 
 bool Engine::has_drains() const {

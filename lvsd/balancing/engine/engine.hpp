@@ -47,7 +47,8 @@
 // Sessions. With `persistence` or `sticky_cookie`, the connections of a client are one session. Weight 0 stops only new
 // sessions, so a failed server with `persistence` leaves the table. A drain waits for the sessions until its deadline;
 // without a deadline, until the server has had no connection for `drain_timeout`. A removed server keeps its checks
-// meanwhile, as it does in a service with UDP flows.
+// meanwhile, as it does in a service with UDP flows. If it has none, as after a restart, it borrows those of a configured
+// server. They may not suit it, so they count only once they have passed.
 //
 // Sparing. With on_failure = remove, a server that is gone or wrong leaves the table at once. Any other doubtful server
 // is spared: it stays with weight 0 until another one is chosen, or has passed its checks since the failure.
@@ -241,6 +242,16 @@ struct ServerTimer {
     Time time{};  // when the drain ends at the latest, or when the slow start began
     friend bool operator==(const ServerTimer&, const ServerTimer&) = default;
 };
+
+// ---- from the master to its backups -----------------------------------------------------------------------
+
+struct Drain {  // enough to put a server that the configuration lacks into the table
+    model::Forward forward = model::Forward::nat;
+    bool follows_port = false;
+    std::optional<Time> deadline{};
+    friend bool operator==(const Drain&, const Drain&) = default;
+};
+using Drains = std::map<std::string, std::map<Endpoint, Drain>>;  // by service and server
 
 // ---- changes ----------------------------------------------------------------------------------------------
 
@@ -591,6 +602,11 @@ public:
     // An unknown service is ignored.
     void follow(Time now, std::string_view service, std::optional<Endpoint> server, bool is_backup, Changes& out);
 
+    // Takes all drains that run on the masters of services for which this director is a backup. Such a drain does not end
+    // here, and goes on if it has ended. A server that the service lacks joins it as a removed one. It ignores unknown
+    // services, and configured servers that do not drain here.
+    void follow_drains(Time now, const Drains& drains, Changes& out);
+
     // Remembers the present choice as ServiceStatus::primary, also through reloads.
     // An unknown service is ignored.
     void confirm_primary(std::string_view service);
@@ -654,6 +670,12 @@ public:
 
     // Returns the services with draining servers. Read them from the kernel soon, and call on_kernel().
     [[nodiscard]] std::set<ipvs::ServiceKey> draining() const;
+
+    // Returns the running drains of the configured services that IPVS forwards for.
+    [[nodiscard]] Drains drains() const;
+
+    // Rises when a server enters desired() that was left out before. Meanwhile another director may have given it clients.
+    [[nodiscard]] std::uint64_t reentries() const;
 
     // Returns whether any server has a drain that has not ended, by an operator or after a reload, or an entry is superseded.
     [[nodiscard]] bool has_drains() const;

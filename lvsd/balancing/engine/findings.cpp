@@ -258,7 +258,7 @@ void Engine::Impl::close_spared(Time now, Service& service, std::size_t refuge, 
         server.spared_since.reset();
         server.may_have_sessions = false;
         ++generation;
-        ServerSelector(slots, desired, &dirty).update_server(now, service, index, out);
+        selector().update_server(now, service, index, out);
     }
 }
 
@@ -325,7 +325,7 @@ void Engine::Impl::note_run(Time now, CheckId id, const Run& run, Changes& out) 
 
         if (may_return || has_news || (selects_one(*service) && had_failed != has_just_failed(slot))) {
             ++generation;
-            ServerSelector(slots, desired, &dirty).update_server(now, *service, user.second, out);
+            selector().update_server(now, *service, user.second, out);
             time_ramps(now, *service);
         }
         close_spared(now, *service, user.second, out);

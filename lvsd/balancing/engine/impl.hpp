@@ -101,7 +101,7 @@ struct Server {
     bool says_no = false;     // that check gets an answer, but the wrong one
     bool serves = false;
     bool drained = false;
-    bool drained_by_failure = false;  // it was down when its drain ended
+    bool drains_on_master = false;    // see Engine::follow_drains()
     std::optional<Time> quiet_since;  // draining, and no established connections
     std::optional<Time> ramp_since;
     std::uint32_t proxied = 0;  // draining, with late binding: its requests in lvsd-proxy
@@ -121,6 +121,8 @@ struct Server {
     std::string path_failure;  // PathCheck::failure
     bool was_healthy = false;  // the stored choice, or a named primary, until all its checks have got an answer
     bool may_have_sessions = false;
+    bool was_absent = false;           // from the table, at its last update
+    bool has_unproved_checks = false;  // it has borrowed its checks, and they have not passed yet
     std::optional<Time> spared_since;
     std::optional<Unconfirmed> unconfirmed;  // only with Overrides::returned
 };
@@ -248,9 +250,10 @@ struct ByCheck {
 // Updates the derived data of a service: eligibility, sums, mode, states, desired entries.
 class ServerSelector {
 public:
-    // It writes the entries to `desired`, and adds their keys to `dirty`, which may be null.
-    ServerSelector(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>* dirty)
-        : slots_(slots), desired_(desired), dirty_(dirty) {}
+    // It writes the entries to `desired`, adds their keys to `dirty`, and counts for Engine::reentries().
+    ServerSelector(const Slots& slots, ipvs::Table& desired, std::set<ipvs::ServiceKey>& dirty,
+                   std::uint64_t& reentries)
+        : slots_(slots), desired_(desired), dirty_(dirty), reentries_(reentries) {}
 
     // Computes the health of all servers anew, and then the mode, the states and the service's entries in `desired`. It
     // appends the changes of states to `out`.
@@ -274,6 +277,8 @@ private:
     std::set<std::size_t> update_stopgaps(Service& service);
     void update_eligibility(Service& service, std::size_t index);
     void update_health(Service& service, std::size_t index) const;
+    void update_health_of_leaving(Service& service, std::size_t index) const;
+    void update_presence(Service& service, std::size_t index);
     void update_health(std::span<const CheckId> checks, ServerStatus& status, Server& server) const;
     void update_service(Time now, Service& service, std::optional<std::size_t> only, Changes& out);
     void update(Time now, Service& service, std::size_t index, bool others, Changes& out);
@@ -289,7 +294,8 @@ private:
 
     const Slots& slots_;
     ipvs::Table& desired_;
-    std::set<ipvs::ServiceKey>* dirty_;
+    std::set<ipvs::ServiceKey>& dirty_;
+    std::uint64_t& reentries_;
 };
 
 // drain_and_slow_start.cpp
@@ -306,7 +312,7 @@ void end_drain(ServerStatus& status, Server& server);
 // Returns whether a draining server still gets the connections and requests of its sessions.
 [[nodiscard]] bool has_sessions(const Service& service, std::size_t index);
 
-// Returns whether the server drains, and has reached its deadline or has no clients left.
+// Returns whether the server drains, and has reached its deadline or has no clients left. A backup waits for its master.
 [[nodiscard]] bool drain_is_over(Time now, const Service& service, std::size_t index);
 
 // Returns the part of `weight` that the server gets now, in a slow start that lasts `over`. Without one it gets all.
@@ -494,6 +500,7 @@ struct EngineState {
     std::map<ipvs::ServiceKey, std::uint16_t> ranges;  // see KnownService::ranges
     std::set<CheckId> changed_checks;
     std::uint64_t generation = 0;
+    std::uint64_t reentries = 0;
     std::uint64_t transitions = 0;  // how often a run has changed Engine::is_in_transition()
     // From the former lvsd, until the first configuration.
     ipvs::Table seen;
@@ -522,7 +529,7 @@ struct Engine::Impl : EngineState {
     std::set<const CheckSlot*, ByCheck> by_check;  // points into `slots`
 
     // Returns a ServerSelector that writes to `desired`, and notes the changed keys in `dirty`.
-    [[nodiscard]] ServerSelector selector() { return {slots, desired, &dirty}; }
+    [[nodiscard]] ServerSelector selector() { return {slots, desired, dirty, reentries}; }
 
     // Implements Engine::configure(). `before` is the configuration into which the present services point. The other
     // functions with a namesake in Engine have its contract, too, unless a comment says otherwise.
@@ -688,6 +695,9 @@ struct Engine::Impl : EngineState {
     // move if it fails while it drains. `before` is its state in the former service.
     void inherit_checks(Service& service, const std::vector<CheckId>& former, const Server& before) const;
 
+    // Registers the removed server at `index` as a user of its checks. Without checks it borrows some, if it needs them.
+    void check_leaving(Service& service, std::size_t index);
+
     // Ends the checks of a removed server that has drained, and is no longer in the service.
     void release_checks(Service& service, const std::vector<CheckId>& checks);
 
@@ -704,8 +714,11 @@ struct Engine::Impl : EngineState {
     // has no servers left, so `service` may dangle afterwards.
     void reselect(Time now, Service& service, Changes& out);
 
-    // Lets a drain that a failure has ended go on, if the server is up again. Another director may still have its clients.
-    void resume_drain(Time now, Service& service, std::size_t index, Changes& out);
+    // Does Engine::follow_drains() for one configured service.
+    void follow_drains(Time now, Service& service, std::map<Endpoint, Drain> drains, Changes& out);
+
+    // Appends a removed server that only the master has known.
+    void adopt_leaving(Time now, Service& service, const Endpoint& address, const Drain& drain);
 
     // Marks the servers whose drain is over as drained. It erases the removed ones among them, and reports those in
     // `out`.

@@ -13,18 +13,39 @@ namespace lvs::engine {
 namespace {
 
 // Adds a leaving server that is known only from a table.
-void add_found(Time now, Service& service, const ipvs::DestKey& key, const ipvs::Dest& dest, bool follows_port,
-               Duration timeout) {
+void add_found(Time now, Service& service, const ipvs::DestKey& key, const ipvs::DestSettings& settings,
+               bool follows_port, Duration timeout) {
     ServerStatus status;
     status.address = key.address;
     status.state = ServerState::draining;
     status.since = now;
-    status.forward = dest.settings.forward;
+    status.forward = settings.forward;
     status.follows_port = follows_port;
     Server server;
-    server.dest = dest.settings;
-    server.in_use = dest.settings.weight > 0;
+    server.dest = settings;
+    server.in_use = settings.weight > 0;
     add_leaving(now, service, status, server, timeout);
+}
+
+// Whether a removed server keeps clients with weight 0, which must move if it fails.
+bool checks_leaving_servers(const Service& service) {
+    const auto& config = *service.status.config;
+    const bool keeps_clients = model::has_flows(config) || !service.status.sticky_pools.empty();
+    return keeps_clients && config.runs_on(model::Planes::layer4) && !selects_one(service);
+}
+
+// Returns a stand-in for the configuration of a removed server: that of the configured one which is most like it.
+model::RealServer stand_in_for(const Service& service, const Endpoint& address, model::Forward forward) {
+    const auto& servers = service.status.config->servers;
+    const auto likeness = [&](const model::RealServer& each) {
+        return std::pair(each.forward == forward, each.address.address.family() == address.address.family());
+    };
+
+    auto server = servers.empty() ? model::RealServer() : std::ranges::max(servers, {}, likeness);
+    if (server.forward != forward) server.sources = {};
+    server.address = address;
+    server.forward = forward;
+    return server;
 }
 
 // A leaving service for an entry of the former lvsd. `known` is null if that lvsd left no record of it.
@@ -55,7 +76,7 @@ std::unique_ptr<Service> found_service(Time now, const ipvs::ServiceKey& key, co
 
     for (const auto& [at, dest] : entry.dests)
         if (has_connections(dest) && config->drain_timeout > Duration{})
-            add_found(now, *service, at, dest, false, config->drain_timeout);
+            add_found(now, *service, at, dest.settings, false, config->drain_timeout);
     service->leaving = std::move(config);
     return service;
 }
@@ -86,6 +107,7 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
     if (server.serves || !is_draining(status, server)) begin_drain(now, left, kept, now + timeout);
     if (!left.drain->deadline) left.drain->deadline = now + timeout;
     kept.serves = false;
+    kept.drains_on_master = false;
     kept.failures = {};
     kept.port_checks.clear();
     kept.ramp_since.reset();
@@ -94,15 +116,46 @@ void add_leaving(Time now, Service& service, const ServerStatus& status, const S
 
 // A check through the service belongs to the configuration, because it needs an entry and a mark of its own.
 void Engine::Impl::inherit_checks(Service& service, const std::vector<CheckId>& former, const Server& before) const {
-    const auto& of = *service.status.config;
-    const bool keeps_clients = model::has_flows(of) || !service.status.sticky_pools.empty();
-    if (!keeps_clients || !of.runs_on(model::Planes::layer4) || selects_one(service)) return;
+    if (!checks_leaving_servers(service)) return;
 
     const auto is_direct = [this](CheckId id) { return !slots.at(id).via; };
     if (!std::ranges::all_of(former, is_direct)) return;
 
     service.status.servers.back().checks = former;
     service.servers.back().port_checks = before.port_checks;
+}
+
+void Engine::Impl::check_leaving(Service& service, std::size_t index) {
+    auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+
+    if (status.checks.empty() && server.health != Health::down && checks_leaving_servers(service)) {
+        const auto lender = stand_in_for(service, status.address, status.forward);
+        for (const auto& check : lender.checks) {
+            if (check.via != model::Via::server || check.address) continue;
+
+            const auto id = intern(prepare(*service.status.config, lender, check));
+            if (!std::ranges::contains(status.checks, id)) status.checks.push_back(id);
+        }
+        server.needs_any = lender.require == model::Require::any;
+        server.has_unproved_checks = true;
+        server.health = Health::unknown;
+    }
+
+    for (const auto id : status.checks)
+        slots.at(id).leaving_users.emplace(service.serial, &service);
+}
+
+void Engine::Impl::adopt_leaving(Time now, Service& service, const Endpoint& address, const Drain& drain) {
+    const auto& of = *service.status.config;
+    const auto settings = dest_settings(of, stand_in_for(service, address, drain.forward), 0);
+    const auto timeout = drain.deadline ? *drain.deadline - now : of.drain_timeout;
+    add_found(now, service, {address}, settings, drain.follows_port, timeout);
+
+    service.status.servers.back().forward = drain.forward;
+    service.servers.back().drains_on_master = true;
+    service.servers.back().was_absent = true;
+    check_leaving(service, service.servers.size() - 1);
 }
 
 void Engine::Impl::release_checks(Service& service, const std::vector<CheckId>& checks) {
@@ -179,7 +232,7 @@ void Engine::Impl::drain_remains(Time now, Service& service, const Service* befo
             const auto own_port = address != nullptr ? address->address.port : std::uint16_t{0};
             const bool follows_port =
                 own_port == at.address.port && other != table.end() && !other->second.dests.contains(at);
-            add_found(now, service, at, dest, follows_port, timeout);
+            add_found(now, service, at, dest.settings, follows_port, timeout);
         }
     }
 }

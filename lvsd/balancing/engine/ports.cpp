@@ -12,6 +12,12 @@ constexpr std::array<std::string_view, 3> kKindsWithoutPort{"file", "icmp", "scr
 
 constexpr std::array<std::string_view, 6> kKindsWithUdp{"dns", "quic", "radius", "sip", "stun", "udp"};
 
+// Some of these kinds can use TCP, too.
+bool uses_udp(const model::Check& check) {
+    const auto* protocol = param<std::string>(check.params, "protocol");
+    return std::ranges::contains(kKindsWithUdp, check.kind) && (protocol == nullptr || *protocol == "udp");
+}
+
 // The checks of one port, summed up.
 struct PortHealth {
     const CheckSlot* failure = nullptr;
@@ -87,8 +93,7 @@ std::vector<model::Check> implied_checks(const model::VirtualService& service, c
     for (const auto& check : server.checks) {
         const auto port = port_of(check, server, ports);
         if (!port) continue;
-        if (!service.has(model::Protocol::udp) || !std::ranges::contains(kKindsWithUdp, check.kind))
-            unchecked.erase(*port);
+        if (!service.has(model::Protocol::udp) || !uses_udp(check)) unchecked.erase(*port);
         if (pattern == nullptr) pattern = &check;
     }
 

@@ -109,8 +109,9 @@ ServiceStatus Engine::preview_overrides(Time now, const std::string& name, const
             take_overrides(now, copy.status.servers[index], copy.servers[index], found->second);
     ipvs::Table table;
     std::set<ipvs::ServiceKey> dirty;
+    std::uint64_t reentries = 0;
     Changes changes;
-    ServerSelector(impl_->slots, table, &dirty).update_all(now, copy, changes);
+    ServerSelector(impl_->slots, table, dirty, reentries).update_all(now, copy, changes);
     return std::move(copy.status);
 }
 

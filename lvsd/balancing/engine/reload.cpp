@@ -342,9 +342,8 @@ void Engine::Impl::intern_checks(Service& service) {
                 {.id = add_check(index, check, std::nullopt), .port = *check.port, .is_implied = true});
     }
 
-    for (const auto& server : service.status.servers)
-        for (const auto id : server.checks)
-            if (server.is_leaving) slots.at(id).leaving_users.emplace(service.serial, &service);
+    for (std::size_t index = 0; index < service.servers.size(); ++index)
+        if (service.status.servers[index].is_leaving) check_leaving(service, index);
 }
 
 void Engine::Impl::drop_checks(Service& service, const Keys& live) {

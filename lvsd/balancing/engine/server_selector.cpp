@@ -477,13 +477,21 @@ void ServerSelector::update_health(Service& service, std::size_t index) const {
     if (server.health == Health::up) status.failed_pools = std::move(faults);
 }
 
+void ServerSelector::update_health_of_leaving(Service& service, std::size_t index) const {
+    auto& server = service.servers[index];
+    update_health(service, index);
+
+    if (server.health == Health::up && !server.is_assumed) server.has_unproved_checks = false;
+    if (server.has_unproved_checks) server.health = Health::unknown;
+    service.status.servers[index].is_healthy = server.health == Health::up;
+}
+
 void ServerSelector::update_eligibility(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
     server.unconfirmed.reset();
     if (status.is_leaving && !status.checks.empty()) {
-        update_health(service, index);
-        status.is_healthy = server.health == Health::up;
+        update_health_of_leaving(service, index);
     } else if (!status.is_leaving) {
         update_health(service, index);
         apply_findings(slots_, service, index);
@@ -513,6 +521,18 @@ void ServerSelector::show_server(Time now, const Service& service, std::size_t i
                                        state, status.reason});
     status.state = state;
     status.since = now;
+}
+
+// Notes whether the server is in the table with its new weight, or would be if IPVS forwarded for its service.
+void ServerSelector::update_presence(Service& service, std::size_t index) {
+    auto& status = service.status.servers[index];
+    auto& server = service.servers[index];
+    const bool is_present = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
+
+    if (is_present && server.was_absent && service.status.uses_ipvs()) ++reentries_;
+    server.was_absent = !is_present;
+    server.may_have_sessions = is_present;
+    status.may_have_connections = is_present && service.status.config->runs_on(model::Planes::tcp);
 }
 
 // Decides whether the server serves and with which weight, then updates its state and reason.
@@ -552,8 +572,7 @@ void ServerSelector::update(Time now, Service& service, std::size_t index, bool 
     status.effective_weight = ramped(now, server, config.slow_start, limited);
 
     update_spared(now, service, index);
-    server.may_have_sessions = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
-    status.may_have_connections = config.runs_on(model::Planes::tcp) && server.may_have_sessions;
+    update_presence(service, index);
     status.has_sessions = has_sessions(service, index);
 
     status.closed_ports.clear();
@@ -734,7 +753,7 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
 // ---- the desired entries ----------------------------------------------------------------------------------
 
 void ServerSelector::mark_dirty(const ipvs::ServiceKey& key) {
-    if (dirty_ != nullptr) dirty_->insert(dirty_->end(), key);
+    dirty_.insert(dirty_.end(), key);
 }
 
 void ServerSelector::remove(const ipvs::ServiceKey& key) {

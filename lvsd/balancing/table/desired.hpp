@@ -48,7 +48,7 @@ struct SendConnections {
     bool verifies = false;  // ask the other directors whether they have arrived
 };
 
-// Asks the master for all its connections, because this director has dropped those of a server that is back now.
+// Asks the master for all its connections, because this director could not take those of a server until now.
 struct FetchConnections {};
 
 // Lists the TCP sessions of servers that are about to leave the table. SessionsListed answers. Only one runs at a time.

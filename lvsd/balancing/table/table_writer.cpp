@@ -90,6 +90,10 @@ void TableWriter::update(Time now, const Observed& observed, const std::set<IpAd
     if (observed.sent != nullptr)
         closing_.hold_back(now, patch, *observed.sent, config_.choices().keys(), engine_.config().global.check_mark);
     if (has_table() && (has_other_states || !patch.empty())) out_.set_patch(std::move(patch));
+
+    // A starting director fetches all connections anyway, once it has its table.
+    const bool has_reentry = reentries_.catch_up(engine_.reentries());
+    if (has_reentry && desired_.phase >= Phase::catching_up) out_.add(FetchConnections{});
 }
 
 std::set<ipvs::ServiceKey> TableWriter::take_changed_keys(Time now, const std::set<IpAddress>& expiring) {
@@ -163,7 +167,7 @@ void TableWriter::derive() {
         list_special_entries(engine_, own_);
     if (has_other_servers) client_filters_ = client_filters(engine_);
 
-    const bool follows_states = config_.resolution().needs_proxy || has_marks_;
+    const bool follows_states = config_.resolution().needs_proxy || config_.resolution().has_port_marks;
     if (has_other_servers || (has_other_states && follows_states)) derive_settings();
 }
 
@@ -176,9 +180,7 @@ void TableWriter::derive_settings() {
     const bool uses_nftables = !source_nat.sources.empty() ||
                                (host_.facts().full_nat.is_stock() && handoff_->sysctls.contains(ipvs::kConntrack));
 
-    const auto has_mark = [](const auto& each) { return each.port_set.mark.has_value(); };
-    has_marks_ = std::ranges::any_of(config.services, has_mark);
-    const auto scattered = has_marks_ ? scattered_ports(engine_) : PortsByService();
+    const auto scattered = resolution.has_port_marks ? scattered_ports(engine_) : PortsByService();
 
     const std::tuple sources{config_.resolutions(), binds_late, uses_nftables, scattered};
     if (sources == settings_sources_) return;

@@ -67,10 +67,9 @@ private:
     Closing closing_;
     std::set<ipvs::ServiceKey> fenced_;  // the services that have lost their server to `expiring`
     LastSeen patched_, derived_;         // the engine's generation
-    LastSeen reload_, resolution_, special_entries_;
+    LastSeen reload_, resolution_, special_entries_, reentries_;
     std::vector<ipvs::ClientFilter> client_filters_;                            // as of `resolution_`
     std::tuple<std::uint64_t, bool, bool, PortsByService> settings_sources_{};  // as of the last derive_settings()
-    bool has_marks_ = false;                                                    // a service has a PortSet::mark
 };
 
 }  // namespace lvs::director

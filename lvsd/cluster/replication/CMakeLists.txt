@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 find_package(Boost 1.81 CONFIG REQUIRED)
 lvs_library(lvs_cluster branches.cpp encoding.cpp history.cpp lineage.cpp link_addresses.cpp membership.cpp replica.cpp
-    replicated_set.cpp rollout.cpp schema.cpp store.cpp)
+    replicated_set.cpp reports.cpp rollout.cpp schema.cpp store.cpp)
 target_link_libraries(lvs_cluster PUBLIC lvs_base Boost::headers PRIVATE lvs_heartbeat lvs_protobuf)
 
 find_package(OpenSSL 3 REQUIRED)

@@ -49,6 +49,12 @@ struct Saved {  // the sender's state directory has these changes
     Versions stored;
 };
 
+struct Report {  // see reports.hpp
+    std::uint8_t subject = 0;
+    Duration age{};  // the time since the sender has made it
+    std::string value{};
+};
+
 // One apply (rollout.hpp).
 struct Prepare {
     Revision revision;  // until the commit, its lineage lacks the revision itself
@@ -140,7 +146,8 @@ struct Events {
 
 struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
-using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
-                             ProposeChange, ChangeVote, WantEvents, Events, AwaitChecks, ChecksEnded, UnknownMessage>;
+using Message =
+    std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted, ProposeChange,
+                 ChangeVote, WantEvents, Events, AwaitChecks, ChecksEnded, Report, UnknownMessage>;
 
 }  // namespace lvs::cluster

@@ -162,6 +162,8 @@ bool Replica::on_message(Time now, DirectorId from, Message message) {
 
     if (const auto* saved = std::get_if<Saved>(&message))
         peer.stored = saved->stored;
+    else if (auto* report = std::get_if<Report>(&message))
+        reports_.receive(now, from, std::move(*report));
     else
         inbox_.push_back({from, std::move(message)});
     return true;
@@ -251,6 +253,9 @@ std::vector<LinkCommand> Replica::flush(Time now) {
         const auto send = [&, connection = peer.connection](const Message& message) {
             commands_.emplace_back(Send{connection, encode(message)});
         };
+        for (auto& report : reports_.take_unsent(now, peer.sent_reports))
+            send(std::move(report));
+
         for (const auto topic : kTopics) {
             const auto generation = set(topic).generation();
             const auto sent = std::exchange(peer.sent.at(static_cast<std::size_t>(topic)), generation);

@@ -16,7 +16,7 @@
 // operator puts into the file counts at once, and ends the connections of the former one.
 //
 // Files: replica.cpp (connections and states), membership.cpp (members, tokens, keys), replicated_set.cpp, history.cpp,
-// lineage.cpp, branches.cpp, link_addresses.cpp, rollout.cpp, store.cpp (the state directory),
+// reports.cpp, lineage.cpp, branches.cpp, link_addresses.cpp, rollout.cpp, store.cpp (the state directory),
 // message.hpp, encoding.cpp and schema.cpp (the bytes).
 // All of it is pure: no clock, no socket, no thread. VRRP and traffic never wait for it, except that a
 // starting director waits a moment for the state of the others. Owner: the director.
@@ -31,6 +31,7 @@
 
 #include "lvsd/cluster/replication/link.hpp"
 #include "lvsd/cluster/replication/message.hpp"
+#include "lvsd/cluster/replication/reports.hpp"
 
 namespace lvs::cluster {
 
@@ -133,12 +134,14 @@ public:
     [[nodiscard]] ReplicatedSet& overrides() { return set(Topic::overrides); }
     [[nodiscard]] ReplicatedSet& shared() { return set(Topic::shared); }
     [[nodiscard]] const ReplicatedSet& shared() const { return set(Topic::shared); }
+    [[nodiscard]] Reports& reports() { return reports_; }
+    [[nodiscard]] const Reports& reports() const { return reports_; }
 
     // Queues a message for the next flush(), which silently drops it if there is no connection. A message to this
     // director goes straight to take_messages().
     void send(DirectorId to, Message message);
 
-    // Returns and forgets the messages that have arrived, in their order. The states of the sets are not among them.
+    // Returns and forgets the messages that have arrived, in their order. States and reports are not among them.
     [[nodiscard]] std::vector<Envelope> take_messages() { return std::exchange(inbox_, {}); }
 
     [[nodiscard]] bool has_messages() const { return !inbox_.empty(); }
@@ -264,6 +267,7 @@ private:
         Versions seen, stored;
         std::array<std::optional<std::uint64_t>, kTopics.size()> sent{};  // generations of the sets
         std::optional<Versions> sent_stored{};
+        Reports::Sent sent_reports{};
         bool has_state = false;
         std::optional<Twin> twin{};
     };
@@ -308,6 +312,7 @@ private:
     const std::uint64_t session_ = random();
     std::array<ReplicatedSet, kTopics.size()> sets_{ReplicatedSet(session_), ReplicatedSet(session_)};
     Versions stored_;
+    Reports reports_;
     Settings settings_;
     std::vector<Neighbor> neighbors_;
 

@@ -53,6 +53,7 @@ LVS_PROTO_FIELDS(cluster::Hello, id, session, name, seen, needs);
 LVS_PROTO_FIELDS(cluster::Welcome, key, refusal);
 LVS_PROTO_FIELDS(cluster::Update, topic, state);
 LVS_PROTO_FIELDS(cluster::Saved, stored);
+LVS_PROTO_FIELDS(cluster::Report, subject, age, value);
 LVS_PROTO_FIELDS(cluster::Prepare, revision, files, force, former, base, is_dry_run, is_rollback);
 LVS_PROTO_FIELDS(cluster::Vote, revision, refusal, masters, last_number, has_it, changes, notes, lineage, cannot_write);
 LVS_PROTO_FIELDS(cluster::Switch, revision);
@@ -100,6 +101,7 @@ struct Mapping<cluster::Message> {
                 [&field](const cluster::ChecksEnded& each) { protobuf::write(each, *field.mutable_checks_ended()); },
                 [&field](const cluster::WantEvents& each) { protobuf::write(each, *field.mutable_want_events()); },
                 [&field](const cluster::Events& each) { protobuf::write(each, *field.mutable_events()); },
+                [&field](const cluster::Report& each) { protobuf::write(each, *field.mutable_report()); },
                 [](cluster::UnknownMessage) {},
             },
             message);
@@ -141,6 +143,8 @@ struct Mapping<cluster::Message> {
                 return protobuf::take(*field.mutable_want_events(), message.emplace<cluster::WantEvents>());
             case Field::kEvents:
                 return protobuf::take(*field.mutable_events(), message.emplace<cluster::Events>());
+            case Field::kReport:
+                return protobuf::take(*field.mutable_report(), message.emplace<cluster::Report>());
             case Field::KIND_NOT_SET:
                 break;
         }

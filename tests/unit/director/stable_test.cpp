@@ -10,6 +10,7 @@
 #include "checkers/io/client.hpp"
 #include "lvsd/balancing/clients/blocks.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
+#include "lvsd/balancing/servers/shared_drains.hpp"
 #include "lvsd/base/codec.hpp"
 #include "lvsd/base/text.hpp"
 #include "lvsd/cluster/cluster_status.hpp"
@@ -95,7 +96,9 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("events", Events{{{1, 2, "lb-a", 3, 4, "{}"}}, 5, 6, 7, 8s});
     expect_stable<Message>("await-checks", AwaitChecks{1, "a", 2ns});
     expect_stable<Message>("checks-ended", ChecksEnded{1, "no"});
-    static_assert(std::variant_size_v<Message> == 17, "record the new message here");
+    expect_stable<Message>("report", Report{1, 2s, "value"});
+    expect_stable("report-drains", DrainReport{{{"web", kEnd, model::Forward::tun, true, 1s}}});
+    static_assert(std::variant_size_v<Message> == 18, "record the new message here");
     expect_stable("bundle", Bundle{{{"name", "text", true}}, {"*.toml"}});
     expect_same("bundle-hash", blob_of({{{"name", "text", true}}, {"*.toml"}})->hash);
     expect_same("secret", secret_of("key"));

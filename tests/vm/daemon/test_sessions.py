@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from labkit import topology
-from labkit.director import make_members
+from labkit.director import make_members, wait_connected
 from labkit.waiting import wait_for
 
 LAB = {"kernels": ["6.1"], "memory": 2048, "timeout": 1200}
@@ -187,12 +187,15 @@ check = {{ kind = "tcp", port = {HEALTH_PORT}, interval = "500ms", timeout = "5s
             wait_for(lambda: self.shown(name, director).get("state") == state, 60, f"{name} is {state}")
             wait_for(lambda: self.is_written(name, director), 30, "the kernel has the weight")
 
+    def weights(self, name: str, director) -> set[int]:
+        """The weights that the server has in the kernel's table."""
+        table = director.node.run(["ipvsadm", "-Ln"]).stdout.splitlines()
+        return {int(line.split()[3]) for line in table if f"{self.cluster[name].address()}:" in line}
+
     def is_written(self, name: str, director) -> bool:
         if "proxy" in self.keys:
             return True
-        table = director.node.run(["ipvsadm", "-Ln"]).stdout.splitlines()
-        weights = [int(line.split()[3]) for line in table if f"{self.cluster[name].address()}:" in line]
-        return (set(weights) or {0}) == {self.shown(name, director)["effective_weight"]}
+        return (self.weights(name, director) or {0}) == {self.shown(name, director)["effective_weight"]}
 
     def command(self, verb: str, name: str, *words) -> None:
         self.master.lvsctl(verb, self.cluster[name].address(), *words)
@@ -227,10 +230,23 @@ check = {{ kind = "tcp", port = {HEALTH_PORT}, interval = "500ms", timeout = "5s
             rows = backup.node.run(["cat", "/proc/net/ip_vs_conn"]).stdout
             return socket.inet_aton(self.cluster[name].address()).hex().upper() in rows
 
-        wait_for(lambda: self.shown(name, backup)["state"] in ("down", "drained"), 60, "the backup has lost the server")
+        def has_connections_left() -> bool:
+            return ", 0 connections left" not in self.shown(name, backup).get("reason", ", 0 connections left")
+
+        wait_for(lambda: not self.weights(name, backup), 60, "the backup has lost the server")
         wait_for(lambda: not has_copies(), 30, "the backup has dropped its connections")
+        if state == "draining":
+            wait_for(lambda: not has_connections_left(), 30, "the backup has counted them")
         backup.node.run(["nft", "delete table ip cut"])
         self.wait_until(name, state)
+
+    def reboot_backup(self) -> None:
+        backup = self.backup()
+        backup.die()
+        backup.node.run(["ipvsadm", "--clear"])
+        backup.start()
+        wait_connected(self.directors)
+        backup.wait_routers("backup", 60)
 
     def switch_over(self) -> None:
         self.master.lvsctl("switchover")
@@ -334,6 +350,21 @@ def test_a_session_moves_as_a_whole_when_its_server_fails(make_site, plane, prep
     assert session.servers() in ({"s2"}, {"s3"})
 
 
+def test_a_removed_server_is_still_checked_after_a_restart(make_site):
+    site = make_site("ipvs-set")
+    session = site.session_on("s1")
+    site.master.reload(site.config(SERVERS[1:]))
+    site.wait_until("s1", "draining")
+
+    site.master.restart()
+    site.wait_until("s1", "draining")
+    wait_for(lambda: [check["state"] for check in site.shown("s1")["checks"]] == ["up"], 30, "it passes a check")
+
+    site.servers["s1"].fail()
+    wait_for(lambda: server_of(session.flows[0]) != "s1", 30, "its first flow has left")
+    assert session.servers() in ({"s2"}, {"s3"})
+
+
 @on_each_plane
 def test_the_scheduler_counts_sessions(make_site, plane):
     site = make_site(plane)
@@ -360,7 +391,7 @@ def test_a_server_reaches_its_silent_clients_after_a_failover(make_site, keys):
         assert phone.flows[0].recv(100) == b"INVITE"
 
 
-@pytest.mark.parametrize("prepare", [lambda site: None, drain], ids=["serving", "draining"])
+@pytest.mark.parametrize("prepare", [lambda site: None, drain, remove], ids=["serving", "draining", "removed"])
 def test_a_backup_that_has_lost_a_server_gets_its_sessions_again(make_site, prepare):
     site = make_site("ipvs-set", directors=2)
     session = site.session_on("s1")
@@ -371,6 +402,21 @@ def test_a_backup_that_has_lost_a_server_gets_its_sessions_again(make_site, prep
     site.wait_for_copies()
     site.cut_off_master()
     assert session.servers() == {"s1"}
+
+
+@pytest.mark.parametrize(
+    "plane, keys", [("ipvs-set", 'persistence = "10m"'), ("ipvs-tcp", "")], ids=["session", "connection"]
+)
+def test_a_backup_that_boots_learns_of_a_removed_server(make_site, plane, keys):
+    site = make_site(plane, keys + '\ndrain_timeout = "10m"', directors=2)
+    session = site.session_on("s1")
+    remove(site)
+
+    site.reboot_backup()
+    site.wait_until("s1", "draining")
+    site.cut_off_master()
+    assert server_of(session.flows[0]) == "s1"
+    assert not keys or session.servers() == {"s1"}
 
 
 @pytest.mark.timeout(900)
@@ -419,9 +465,11 @@ def test_no_history_splits_or_ends_a_session(make_site, plane):
             site.wait_for_copies()
         if chance.random() < 0.25 and has_backup:
             site.switch_over()
-        elif step % 4 == 3 and has_backup and has_our_module() and states[name] in ("up", "drained"):
+        elif step % 4 == 3 and has_backup and has_our_module() and states[name] != "failed":
             site.fail_for_backup(name)
             site.wait_for_copies()
+        elif step % 4 == 1 and has_backup and "removed" in states.values():
+            site.reboot_backup()
         elif states[name] != "up":
             bring_back(name)
         elif not is_last and any(each.server == name for each in site.sessions):

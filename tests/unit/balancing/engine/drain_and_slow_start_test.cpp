@@ -647,18 +647,6 @@ TEST(Sessions, AYoungDrainWaitsForThoseThatTheMasterHasNotSentYet) {
     EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
 }
 
-TEST(Sessions, ADrainGoesOnWhenItsServerIsBackBecauseTheMasterMayNotHaveLostIt) {
-    auto story = draining_in_a_pair();
-    const Verdict refused{.up = false, .reason = "", .finding = {.condition = model::ServerCondition::gone}};
-    story.engine.on_verdict(story.now, story.server("10.0.0.1:80").checks.at(0), refused, story.changes);
-    story.wait(5s);
-    story.kernel("10.0.0.1:80", 0, 0);
-    ASSERT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
-
-    story.verdict("10.0.0.1:80", true);
-    EXPECT_EQ(story.table(), "10.0.0.1:80=0 10.0.0.2:80=1");
-}
-
 TEST(Sessions, ADrainingServerLosesThemOnlyIfItDoesNotAnswer) {
     for (const auto condition : {model::ServerCondition::unfit, model::ServerCondition::gone}) {
         Story story({persistent_service()});

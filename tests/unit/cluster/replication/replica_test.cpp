@@ -6,6 +6,17 @@
 #include "tests/unit/protobuf.hpp"
 
 namespace lvs::cluster {
+
+struct Remark {
+    static constexpr Subject kSubject{200};
+    std::string text;
+};
+
+template <>
+std::string encode(const Remark& value) {
+    return value.text;
+}
+
 namespace {
 
 using namespace std::chrono_literals;
@@ -131,6 +142,17 @@ TEST_F(ReplicaTest, AMessageOfALaterVersionIsIgnoredAndAnInvalidOneEndsTheConnec
     EXPECT_EQ(replica.connected(), std::vector<DirectorId>{2});
     EXPECT_FALSE(say(Update{Topic::shared, {{}, {{{5, 1}, std::nullopt}}}}));
     EXPECT_TRUE(replica.connected().empty());
+}
+
+TEST_F(ReplicaTest, AMemberGetsEachReportOnceAndBeforeTheSets) {
+    replica.reports().publish(now, Remark{"hello"});
+    now += 2s;
+
+    const auto messages = greet("the key").value();
+    EXPECT_EQ(std::get<Report>(messages.at(1)).age, 2s);
+    EXPECT_EQ(std::get<Report>(messages.at(1)).value, "hello");
+    EXPECT_TRUE(std::holds_alternative<Update>(messages.at(2)));
+    EXPECT_TRUE(say(Saved{}).value().empty());
 }
 
 TEST_F(ReplicaTest, ANewKeyIsUsedOnlyWhenAllHaveStoredIt) {
