@@ -148,7 +148,7 @@ void RunningConfig::resolve(Time now, model::Config config, bool is_reload) {
     out_.transitions().configure(engine_.config());
     follow_servers_with_orders(now);
     primaries_.after_configure(now, is_reload);
-    drains_.after_configure();
+    served_.after_configure();
     choices_.configure(engine_.config());
 
     // The table waits a step, and by then servers with a new address have their paths.

@@ -139,7 +139,8 @@ private:
     std::set<std::string> outdated_;          // the names of services
     std::set<std::string> removed_services_;  // their own lists wait until the configuration is firm
     ServerOrders orders_{cluster_.replica(), engine_, out_.changes()};
-    SharedDrains drains_{cluster_.replica(), engine_, out_.changes()};
+    ServedServices served_{engine_};
+    SharedDrains drains_{cluster_.replica(), engine_, served_, out_.changes()};
     Choices choices_;
     Primaries primaries_{cluster_.replica(), engine_, out_.changes()};
     LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_, recorded_departures_;

@@ -56,8 +56,9 @@ void update_sessions(Time now, Service& service, std::size_t index, const Engine
     const auto has_cookie = [](const model::HttpRoute& route) { return !sticky_cookie(route.action).empty(); };
     const bool are_gone = count.sessions == 0 && std::ranges::none_of(config.routes, has_cookie);
     const bool are_silent = now - sessions.last_request >= config.drain_timeout;
-    if (service.servers[index].drains_on_master) sessions.have_ended = false;  // it can get them again
-    if (are_gone || (are_silent && !service.status.servers[index].drain->deadline)) sessions.have_ended = true;
+    const bool have_ended = are_gone || (are_silent && !service.status.servers[index].drain->deadline);
+    const bool may_return = service.servers[index].drains_on_master;
+    sessions.have_ended = have_ended || (sessions.have_ended && !may_return);
 }
 
 // A removed server that followed the service's ports can share one of its entries with a configured server.
@@ -254,8 +255,12 @@ void Engine::Impl::follow_drains(Time now, Service& service, std::map<Endpoint, 
 
     bool has_changed = false;
     for (auto [status, server] : std::views::zip(service.status.servers, service.servers)) {
-        const bool is_reported = drains.erase(status.address) != 0;
-        const bool follows = is_reported && status.drain;
+        const auto reported = drains.extract(status.address);
+        const bool follows = reported && status.drain;
+
+        // A backup usually reloads first, so its own deadline would cut the drain short after a failover.
+        if (follows && status.is_leaving && reported.mapped().deadline)
+            status.drain->deadline = reported.mapped().deadline;
         if (server.drains_on_master == follows) continue;
 
         if (follows && server.drained) begin_drain(now, status, server, status.drain->deadline);
@@ -263,9 +268,10 @@ void Engine::Impl::follow_drains(Time now, Service& service, std::map<Endpoint, 
         has_changed = true;
     }
 
-    for (const auto& [address, drain] : drains)
+    const auto& of_unknown_servers = drains;
+    for (const auto& [address, drain] : of_unknown_servers)
         adopt_leaving(now, service, address, drain);
-    if (has_changed || !drains.empty()) reselect(now, service, out);
+    if (has_changed || !of_unknown_servers.empty()) reselect(now, service, out);
 }
 
 // ---- time -------------------------------------------------------------------------------------------------

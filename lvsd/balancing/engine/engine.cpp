@@ -197,6 +197,10 @@ std::set<CheckId> Engine::take_changed_checks() {
     return std::exchange(impl_->changed_checks, {});
 }
 
+bool Engine::has_changed_checks() const {
+    return !impl_->changed_checks.empty();
+}
+
 const CheckWanted* Engine::check(CheckId id) const {
     const auto found = impl_->slots.find(id);
     return found == impl_->slots.end() ? nullptr : &found->second.wanted;

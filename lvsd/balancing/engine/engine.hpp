@@ -689,6 +689,9 @@ public:
     // Returns the ids of the checks that have come, changed or gone since the last call.
     [[nodiscard]] std::set<CheckId> take_changed_checks();
 
+    // Returns whether take_changed_checks() has any.
+    [[nodiscard]] bool has_changed_checks() const;
+
     // Returns the check with this id, or null if there is none.
     [[nodiscard]] const CheckWanted* check(CheckId id) const;
 

@@ -366,6 +366,9 @@ void update_spared(Time now, Service& service, std::size_t index);
 [[nodiscard]] std::set<std::uint16_t> checked_ports(const model::VirtualService& service,
                                                     const model::RealServer& server);
 
+// Returns whether the check opens a connection of its own to the address of this server.
+[[nodiscard]] bool connects_to_server(const model::Check& check, const model::RealServer& server);
+
 // Returns the port of `ports` to which this check of the server connects, if there is one.
 [[nodiscard]] std::optional<std::uint16_t> port_of(const model::Check& check, const model::RealServer& server,
                                                    const std::set<std::uint16_t>& ports);
@@ -695,8 +698,8 @@ struct Engine::Impl : EngineState {
     // move if it fails while it drains. `before` is its state in the former service.
     void inherit_checks(Service& service, const std::vector<CheckId>& former, const Server& before) const;
 
-    // Registers the removed server at `index` as a user of its checks. Without checks it borrows some, if it needs them.
-    void check_leaving(Service& service, std::size_t index);
+    // Gives the removed server at `index` the checks of a configured one, if it needs checks and has none.
+    void borrow_checks(Service& service, std::size_t index);
 
     // Ends the checks of a removed server that has drained, and is no longer in the service.
     void release_checks(Service& service, const std::vector<CheckId>& checks);

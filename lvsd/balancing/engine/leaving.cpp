@@ -19,7 +19,7 @@ void add_found(Time now, Service& service, const ipvs::DestKey& key, const ipvs:
     status.address = key.address;
     status.state = ServerState::draining;
     status.since = now;
-    status.forward = settings.forward;
+    status.forward = settings.sources.empty() ? settings.forward : model::Forward::fullnat;
     status.follows_port = follows_port;
     Server server;
     server.dest = settings;
@@ -34,15 +34,14 @@ bool checks_leaving_servers(const Service& service) {
     return keeps_clients && config.runs_on(model::Planes::layer4) && !selects_one(service);
 }
 
-// Returns a stand-in for the configuration of a removed server: that of the configured one which is most like it.
+// Returns a stand-in for the configuration of a removed server: that of a configured one with its method and family.
 model::RealServer stand_in_for(const Service& service, const Endpoint& address, model::Forward forward) {
     const auto& servers = service.status.config->servers;
-    const auto likeness = [&](const model::RealServer& each) {
-        return std::pair(each.forward == forward, each.address.address.family() == address.address.family());
-    };
+    const auto like = std::ranges::find_if(servers, [&](const model::RealServer& each) {
+        return each.forward == forward && each.address.address.family() == address.address.family();
+    });
 
-    auto server = servers.empty() ? model::RealServer() : std::ranges::max(servers, {}, likeness);
-    if (server.forward != forward) server.sources = {};
+    auto server = like != servers.end() ? *like : model::RealServer();
     server.address = address;
     server.forward = forward;
     return server;
@@ -125,25 +124,23 @@ void Engine::Impl::inherit_checks(Service& service, const std::vector<CheckId>& 
     service.servers.back().port_checks = before.port_checks;
 }
 
-void Engine::Impl::check_leaving(Service& service, std::size_t index) {
+void Engine::Impl::borrow_checks(Service& service, std::size_t index) {
     auto& status = service.status.servers[index];
     auto& server = service.servers[index];
+    if (!status.checks.empty() || server.health == Health::down || !checks_leaving_servers(service)) return;
 
-    if (status.checks.empty() && server.health != Health::down && checks_leaving_servers(service)) {
-        const auto lender = stand_in_for(service, status.address, status.forward);
-        for (const auto& check : lender.checks) {
-            if (check.via != model::Via::server || check.address) continue;
+    const auto lender = stand_in_for(service, status.address, status.forward);
+    for (const auto& check : lender.checks) {
+        if (!connects_to_server(check, lender)) continue;
 
-            const auto id = intern(prepare(*service.status.config, lender, check));
-            if (!std::ranges::contains(status.checks, id)) status.checks.push_back(id);
-        }
+        const auto id = intern(prepare(*service.status.config, lender, check));
+        if (std::ranges::contains(status.checks, id)) continue;
+
+        status.checks.push_back(id);
+        slots.at(id).leaving_users.emplace(service.serial, &service);
         server.needs_any = lender.require == model::Require::any;
         server.has_unproved_checks = true;
-        server.health = Health::unknown;
     }
-
-    for (const auto id : status.checks)
-        slots.at(id).leaving_users.emplace(service.serial, &service);
 }
 
 void Engine::Impl::adopt_leaving(Time now, Service& service, const Endpoint& address, const Drain& drain) {
@@ -155,7 +152,7 @@ void Engine::Impl::adopt_leaving(Time now, Service& service, const Endpoint& add
     service.status.servers.back().forward = drain.forward;
     service.servers.back().drains_on_master = true;
     service.servers.back().was_absent = true;
-    check_leaving(service, service.servers.size() - 1);
+    borrow_checks(service, service.servers.size() - 1);
 }
 
 void Engine::Impl::release_checks(Service& service, const std::vector<CheckId>& checks) {

@@ -78,11 +78,15 @@ std::set<std::uint16_t> checked_ports(const model::VirtualService& service, cons
     return ports;
 }
 
+bool connects_to_server(const model::Check& check, const model::RealServer& server) {
+    const bool connects = check.via == model::Via::server && !std::ranges::contains(kKindsWithoutPort, check.kind);
+    return connects && model::target_of(check, server.address).address == server.address.address;
+}
+
 std::optional<std::uint16_t> port_of(const model::Check& check, const model::RealServer& server,
                                      const std::set<std::uint16_t>& ports) {
-    const bool connects = check.via == model::Via::server && std::ranges::count(kKindsWithoutPort, check.kind) == 0;
-    const auto [address, port] = model::target_of(check, server.address);
-    if (!connects || address != server.address.address || !ports.contains(port)) return std::nullopt;
+    const auto port = model::target_of(check, server.address).port;
+    if (!connects_to_server(check, server) || !ports.contains(port)) return std::nullopt;
     return port;
 }
 

@@ -342,8 +342,13 @@ void Engine::Impl::intern_checks(Service& service) {
                 {.id = add_check(index, check, std::nullopt), .port = *check.port, .is_implied = true});
     }
 
-    for (std::size_t index = 0; index < service.servers.size(); ++index)
-        if (service.status.servers[index].is_leaving) check_leaving(service, index);
+    for (std::size_t index = 0; index < service.servers.size(); ++index) {
+        if (!service.status.servers[index].is_leaving) continue;
+
+        for (const auto id : service.status.servers[index].checks)
+            slots.at(id).leaving_users.emplace(service.serial, &service);
+        borrow_checks(service, index);
+    }
 }
 
 void Engine::Impl::drop_checks(Service& service, const Keys& live) {

@@ -529,7 +529,9 @@ void ServerSelector::update_presence(Service& service, std::size_t index) {
     auto& server = service.servers[index];
     const bool is_present = service.status.is_active && (status.effective_weight != 0 || stays(service, index));
 
-    if (is_present && server.was_absent && service.status.uses_ipvs()) ++reentries_;
+    const bool is_on_all_directors =
+        service.status.uses_ipvs() && service.status.config->active == model::Active::always;
+    if (is_present && server.was_absent && is_on_all_directors) ++reentries_;
     server.was_absent = !is_present;
     server.may_have_sessions = is_present;
     status.may_have_connections = is_present && service.status.config->runs_on(model::Planes::tcp);

@@ -71,7 +71,8 @@ void HealthMonitor::derive_checks() {
 }
 
 void HealthMonitor::derive(Time now, const Observed& observed) {
-    if (checks_.catch_up(config_.server_generation() + paths_.checks().generation)) {
+    const bool has_other_servers = checks_.catch_up(config_.server_generation() + paths_.checks().generation);
+    if (has_other_servers || engine_.has_changed_checks()) {
         derive_checks();
         skipped_.forget_removed(engine_);
     }

@@ -6,36 +6,23 @@
 namespace lvs::director {
 
 void SharedDrains::update(Time now, bool serves) {
-    connected_.set(replica_.connected());
-    const auto reports = replica_.reports().generation<DrainReport>() + connected_.generation;
+    const auto reports = replica_.reports().generation<DrainReport>();
     if (read_.catch_up(reports)) read_reports();
 
-    const bool has_started = serves && !serves_;
-    serves_ |= serves;
+    const bool has_started = serves && !has_served_;
+    has_served_ |= serves;
     if (!has_started && !followed_.is_behind(reports + engine_.generation())) return;
 
     auto of_masters = reported_;
-    std::erase_if(of_masters, [this](const auto& service) { return has_clients(service.first); });
+    std::erase_if(of_masters, [this](const auto& service) { return is_master_of(service.first); });
     engine_.follow_drains(now, of_masters, changes_);
     followed_.catch_up(reports + engine_.generation());
     publish(now);
 }
 
-// A service without a router has clients on each director.
-bool SharedDrains::has_clients(const std::string& service) const {
-    const auto* status = engine_.service(service);
-    if (status == nullptr || !serves_) return false;
-
-    const auto routers = routers_->of(*status->config);
-    const auto is_master = [this](const std::string& router) { return engine_.is_master(router); };
-    return routers.empty() || std::ranges::any_of(routers, is_master);
-}
-
 void SharedDrains::read_reports() {
     reported_.clear();
     for (const auto& [member, made, report] : replica_.reports().all<DrainReport>()) {
-        if (!std::ranges::contains(connected_.value, member)) continue;
-
         for (const auto& drain : report.drains) {
             const auto deadline = drain.timeout.transform([made](Duration timeout) { return made + timeout; });
             reported_[drain.service][drain.server] = {drain.forward, drain.follows_port, deadline};
@@ -45,7 +32,7 @@ void SharedDrains::read_reports() {
 
 void SharedDrains::publish(Time now) {
     auto own = engine_.drains();
-    std::erase_if(own, [this](const auto& service) { return !has_clients(service.first); });
+    std::erase_if(own, [this](const auto& service) { return !is_master_of(service.first); });
     if (own == published_) return;
 
     DrainReport report;

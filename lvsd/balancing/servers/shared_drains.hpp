@@ -34,27 +34,26 @@ struct DrainReport {
 
 class SharedDrains {
 public:
-    SharedDrains(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
-        : replica_(replica), engine_(engine), changes_(changes) {}
-
-    // Call it after Engine::configure().
-    void after_configure() { routers_.emplace(engine_.config()); }
+    SharedDrains(cluster::Replica& replica, engine::Engine& engine, const ServedServices& served,
+                 engine::Changes& changes)
+        : replica_(replica), engine_(engine), served_(served), changes_(changes) {}
 
     // Lets the engine follow the masters' drains, and reports the own ones. Call it in every step. `serves`: this
     // director has finished its start.
     void update(Time now, bool serves);
 
 private:
-    [[nodiscard]] bool has_clients(const std::string& service) const;
+    [[nodiscard]] bool is_master_of(const std::string& service) const {
+        return has_served_ && served_.contains(service);
+    }
     void read_reports();
     void publish(Time now);
 
     cluster::Replica& replica_;
     engine::Engine& engine_;
+    const ServedServices& served_;
     engine::Changes& changes_;
-    std::optional<ServiceRouters> routers_;
-    bool serves_ = false;
-    Versioned<std::vector<cluster::DirectorId>> connected_;
+    bool has_served_ = false;
     engine::Drains reported_;  // by the connected members
     engine::Drains published_;
     LastSeen read_, followed_;

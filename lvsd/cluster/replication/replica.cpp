@@ -176,6 +176,7 @@ void Replica::close(ConnectionId id) {
 
 void Replica::drop(DirectorId peer) {
     peers_.erase(peer);
+    reports_.forget(peer);
     std::erase_if(outbox_, [peer](const Envelope& envelope) { return envelope.peer == peer; });
     std::erase_if(connections_, [&](const auto& entry) {
         if (entry.second.peer == peer) commands_.emplace_back(Close{entry.first});

@@ -16,8 +16,13 @@ std::vector<Report> Reports::take_unsent(Time now, Sent& sent) const {
 
 void Reports::receive(Time now, DirectorId member, Report report) {
     auto& received = received_[report.subject];
-    received.by_member[member] = {.made = now - report.age, .value = std::move(report.value)};
     ++received.generation;
+    received.by_member[member] = {now - report.age, std::move(report.value), received.generation};
+}
+
+void Reports::forget(DirectorId member) {
+    for (auto& [subject, received] : received_)
+        received.generation += received.by_member.erase(member);
 }
 
 const Reports::Received& Reports::received_on(Subject subject) const {

@@ -14,7 +14,7 @@
 namespace lvs::cluster {
 
 // The types of reports. Each names its value in `static constexpr Subject kSubject`. The numbers never change.
-enum class Subject : std::uint8_t { drains };
+enum class Subject : std::uint8_t { drains, status };
 
 template <class T>
 struct Reported {
@@ -34,17 +34,19 @@ public:
         own_[std::to_underlying(T::kSubject)] = {now, encode(value), ++changes_};
     }
 
-    // Returns the last report of each member on the subject of T, also of members that are no longer connected. It
-    // decodes them, so call it only after generation<T>() has changed. It silently skips one that cannot be decoded.
+    // Returns the last report of each connected member on the subject of T. It decodes them,
+    // but only those that have arrived `after` that generation. It silently skips an invalid one.
     template <class T>
-    [[nodiscard]] std::vector<Reported<T>> all() const {
+    [[nodiscard]] std::vector<Reported<T>> all(std::uint64_t after = 0) const {
         std::vector<Reported<T>> reports;
-        for (const auto& [member, entry] : received_on(T::kSubject).by_member)
+        for (const auto& [member, entry] : received_on(T::kSubject).by_member) {
+            if (entry.generation <= after) continue;
             if (auto value = decode<T>(entry.value)) reports.push_back({member, entry.made, *std::move(value)});
+        }
         return reports;
     }
 
-    // Rises when a report on the subject of T arrives.
+    // Rises when a report on the subject of T arrives, or goes with its connection.
     template <class T>
     [[nodiscard]] std::uint64_t generation() const {
         return received_on(T::kSubject).generation;
@@ -55,15 +57,14 @@ public:
 
     void receive(Time now, DirectorId member, Report report);
 
+    // Call it when the connection to the member has ended. Its next process may have nothing to report.
+    void forget(DirectorId member);
+
 private:
-    struct Own {
-        Time made{};
-        std::string value;
-        std::uint64_t generation = 0;
-    };
     struct Entry {
         Time made{};
         std::string value;
+        std::uint64_t generation = 0;
     };
     struct Received {
         std::map<DirectorId, Entry> by_member;
@@ -71,7 +72,7 @@ private:
     };
     [[nodiscard]] const Received& received_on(Subject subject) const;
 
-    std::map<std::uint8_t, Own> own_;            // by subject
+    std::map<std::uint8_t, Entry> own_;          // by subject
     std::map<std::uint8_t, Received> received_;  // by subject, also those of a later version
     std::uint64_t changes_ = 0;
 };

@@ -134,6 +134,21 @@ std::vector<std::string> ServiceRouters::of(const model::VirtualService& service
     return {holders.begin(), holders.end()};
 }
 
+void ServedServices::after_configure() {
+    const ServiceRouters routers(engine_.config());
+    routers_.clear();
+    for (const auto& service : engine_.config().services)
+        routers_.emplace(service.name, routers.of(service));
+}
+
+bool ServedServices::contains(const std::string& service) const {
+    const auto routers = routers_.find(service);
+    if (routers == routers_.end()) return false;
+
+    const auto is_master = [this](const std::string& router) { return engine_.is_master(router); };
+    return routers->second.empty() || std::ranges::any_of(routers->second, is_master);
+}
+
 std::vector<RouterGroup> router_groups_of(const model::Config& config) {
     std::vector<RouterGroup> all(config.sync_groups.size());
     std::map<std::string, std::size_t> places;  // by router

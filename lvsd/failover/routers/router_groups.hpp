@@ -27,6 +27,23 @@ private:
     std::map<IpAddress, std::set<std::string>> by_address_;
 };
 
+// Tells which services have their clients on this director.
+class ServedServices {
+public:
+    explicit ServedServices(const engine::Engine& engine) : engine_(engine) {}
+
+    // Call it after Engine::configure().
+    void after_configure();
+
+    // Returns whether this director is master of a router of the service, or the service has none. It is false for a
+    // service that is not configured.
+    [[nodiscard]] bool contains(const std::string& service) const;
+
+private:
+    const engine::Engine& engine_;
+    std::map<std::string, std::vector<std::string>> routers_;  // by service
+};
+
 // A sync group, or a router that has none. Both lists have the same order on all directors.
 struct RouterGroup {
     struct Election {

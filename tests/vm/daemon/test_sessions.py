@@ -416,7 +416,26 @@ def test_a_backup_that_boots_learns_of_a_removed_server(make_site, plane, keys):
     site.wait_until("s1", "draining")
     site.cut_off_master()
     assert server_of(session.flows[0]) == "s1"
-    assert not keys or session.servers() == {"s1"}
+    if keys:
+        assert session.servers() == {"s1"}
+        site.servers["s1"].fail()
+        wait_for(lambda: server_of(session.flows[0]) != "s1", 30, "the new master checks the server, too")
+
+
+def test_a_drain_does_not_return_with_the_director_that_died_during_it(make_site):
+    site = make_site("ipvs-set", 'persistence = "10m"\ndrain_timeout = "8s"', directors=2)
+    first, second = site.directors
+    site.session_on("s1")
+    remove(site)
+
+    first.die()
+    first.node.run(["ipvsadm", "--clear"])
+    wait_for(lambda: site.shown("s2", second) and not site.shown("s1", second), 60, "the drain has ended")
+    first.start()
+    wait_connected(site.directors)
+    wait_for(lambda: second.lvsctl("switchover", check=False).returncode == 0, 60, "the first one is ready")
+    second.wait_routers("backup")
+    assert not site.shown("s1", second)
 
 
 @pytest.mark.timeout(900)

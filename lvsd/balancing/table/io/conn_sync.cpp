@@ -183,8 +183,14 @@ void ConnSync::send_all(std::function<void()> done) {
 }
 
 void ConnSync::fetch_all() {
-    has_gap_ |= !peer_channel_.has_connections();
-    reconcile_soon();
+    static constexpr Duration kBetweenFetches = std::chrono::seconds(5);  // a list can bring a new server each second
+    if (fetch_timer_.is_pending()) return;
+
+    fetch_timer_.start(next_fetch_ - monotonic_now(), [this] {
+        next_fetch_ = monotonic_now() + kBetweenFetches;
+        has_gap_ |= !peer_channel_.has_connections();
+        reconcile_soon();
+    });
 }
 
 void ConnSync::send_and_verify(Verified done) {

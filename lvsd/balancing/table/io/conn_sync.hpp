@@ -122,6 +122,8 @@ private:
     std::optional<ipvs::SyncPeerReconciler> peer_reconciler_;
     heartbeat::BulkSync bulk_sync_;
     Timer bulk_sync_timer_{loop_}, soon_timer_{loop_}, link_timer_{loop_}, verification_timer_{loop_};
+    Timer fetch_timer_{loop_};
+    Time next_fetch_{};
     BlockingWorker blocking_worker_{loop_};
 };
 

@@ -647,6 +647,23 @@ TEST(Sessions, AYoungDrainWaitsForThoseThatTheMasterHasNotSentYet) {
     EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::drained);
 }
 
+TEST(Sessions, ABackupThatHasReloadedFirstTakesTheDeadlineOfItsMaster) {
+    auto web = service("web", kVip, {server("10.0.0.1:80"), server("10.0.0.2:80")});
+    web.drain_timeout = 20s;
+    Story story({web});
+    story.verdict("10.0.0.1:80", true);
+    web.servers.erase(web.servers.begin());
+    story.reload({web});
+
+    const Drain of_master{.deadline = story.now + 35s};
+    story.engine.follow_drains(story.now, {{"web", {{*parse_endpoint("10.0.0.1:80"), of_master}}}}, story.changes);
+    story.engine.follow_drains(story.now, {}, story.changes);
+
+    story.wait(34s);
+    EXPECT_EQ(story.server("10.0.0.1:80").state, ServerState::draining);
+    EXPECT_THAT(story.wait(1s), Not(IsEmpty()));
+}
+
 TEST(Sessions, ADrainingServerLosesThemOnlyIfItDoesNotAnswer) {
     for (const auto condition : {model::ServerCondition::unfit, model::ServerCondition::gone}) {
         Story story({persistent_service()});
