@@ -451,8 +451,7 @@ TEST_F(WatchTest, ANewFileIsReadWhenItsWriterClosesIt) {
     make();
     watch("state");
     watch("later");
-    ASSERT_TRUE(result(shell("true")).is_success());
-    ASSERT_EQ(reported_.size(), 2U);  // both are missing
+    ASSERT_TRUE(eventually([this] { return reported_.size() == 2; }));  // both are missing
     std::ofstream writer(path("state"));
     write("later", "x");  // inotify keeps the order, so the runner has seen the new file when it reports this one
     ASSERT_TRUE(holds("x"));
