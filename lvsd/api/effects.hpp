@@ -30,6 +30,13 @@ struct Reply {
     dbus::Answer answer;
 };
 
-using OperatorEffect = std::variant<Emit, EmitChanges, LogWarning, Reply, timeline::PeerMessage>;
+// Adds the report of a member to the view of the cluster.
+struct ReportArrived {
+    cluster::DirectorId member = 0;
+    Time made{};
+    status::MemberReport report;
+};
+
+using OperatorEffect = std::variant<Emit, EmitChanges, LogWarning, Reply, timeline::PeerMessage, ReportArrived>;
 
 }  // namespace lvs::director

@@ -102,6 +102,10 @@ public:
 
     // Appends an item of another list, without a copy.
     void share(const SharedList& other, std::size_t position) { items_.push_back(other.items_.at(position)); }
+    void share(Shared<T> item) { items_.push_back(std::move(item)); }
+
+    // Returns an item for another owner. It throws as at() does.
+    [[nodiscard]] const Shared<T>& shared(std::size_t position) const { return items_.at(position); }
 
     // Other lists keep the former item.
     void replace(std::size_t position, T item) { items_.at(position) = std::move(item); }

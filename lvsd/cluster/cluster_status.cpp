@@ -273,14 +273,24 @@ void fill_report(heartbeat::Report& report, const OwnState& own) {
     report.announcing.is_announcing = own.is_announcing;
 }
 
-void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot) {
+void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot,
+                 std::span<const heartbeat::Member> others) {
     report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
     report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
     report.announcing.tables = tables_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
-    const auto& alerts = snapshot.daemon.alerts;
-    const auto local = std::ranges::find_if(alerts, status::is_local);
-    report.alert = local == alerts.end() ? "" : local->summary;
+
+    auto known_to_all = UINT64_MAX;
+    for (const auto& other : others)
+        if (other.state == PeerState::present) known_to_all &= other.last_report.alert_kinds;
+
+    report.alert.clear();
+    report.alert_kinds = 0;
+    for (const auto& alert : snapshot.daemon.alerts) {
+        const auto kind = std::uint64_t{1} << (std::to_underlying(alert.kind) % 64);
+        report.alert_kinds |= kind;
+        if (report.alert.empty() && (known_to_all & kind) == 0) report.alert = alert.summary;
+    }
 }
 
 std::vector<IpAddress> advert_senders(const OwnState& own) {

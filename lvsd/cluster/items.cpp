@@ -13,8 +13,39 @@
 #include "lvsd/certificates/shared_files.hpp"
 #include "lvsd/certificates/ticket_keys.hpp"
 #include "lvsd/cluster/replication/schema.hpp"
+#include "lvsd/cluster/report_link.hpp"
 
 namespace lvs::protobuf {
+
+template <>
+struct Mapping<status::WallTime> {
+    static void write(status::WallTime time, std::int64_t& field) { protobuf::write(time.time_since_epoch(), field); }
+    static bool take(std::int64_t field, status::WallTime& time) {
+        Duration since_1970{};
+        const bool is_valid = protobuf::take(field, since_1970);
+        time = status::WallTime(since_1970);
+        return is_valid;
+    }
+};
+
+LVS_PROTO_FIELDS(status::Alert, summary, detail, command, kind, is_urgent, since, possible_cause, service, more,
+                 directors, affects_clients, is_secondary);
+LVS_PROTO_FIELDS(status::Totals, services, services_up, servers, servers_up, overrides, active_connections,
+                 connection_rate, in_byte_rate, out_byte_rate, proxied_connections, udp_flows);
+LVS_PROTO_FIELDS(status::Responses, requests, errors, recent_requests, recent_errors, recent_time, time);
+LVS_PROTO_FIELDS(status::Queue, pool, waiting, queued, rejected, abandoned);
+LVS_PROTO_FIELDS(status::Selection, pattern, order, first, count, with_servers);
+LVS_PROTO_FIELDS(status::TrendPoint, from, to, requests, errors, seconds, active_connections, connection_rate,
+                 byte_rate, durations);
+LVS_PROTO_FIELDS(status::Load, active_connections, inactive_connections, sessions, connection_rate, in_packet_rate,
+                 out_packet_rate, in_byte_rate, out_byte_rate, responses);
+LVS_PROTO_FIELDS(status::PoolFigures, pool, responses, outlier, is_ejected);
+LVS_PROTO_FIELDS(status::ServerFigures, address, load, pools);
+LVS_PROTO_FIELDS(status::RouteFigures, name, responses, failure);
+LVS_PROTO_FIELDS(status::ServiceFigures, has_clients, state, reason, since, load, recent_rates, queues, routes,
+                 servers);
+LVS_PROTO_FIELDS(status::MemberReport, taken, has_clients, alerts, totals, services, trend, wanted);
+LVS_PROTO_FIELDS(director::StatusReport, report);
 
 LVS_PROTO_FIELDS(director::ServerRef, service, address, server, host);
 LVS_PROTO_FIELDS(director::ServerOrder, id, target, action, reason, weight, timeout, expires, director, replaces,
@@ -46,6 +77,7 @@ LVS_ENCODING(director, AddedServer);
 LVS_ENCODING(director, StoredList);
 LVS_ENCODING(director, DeposedServer);
 LVS_ENCODING(director, DrainReport);
+LVS_ENCODING(director, StatusReport);
 LVS_ENCODING(director, BlockedClient);
 LVS_ENCODING(director, SharedFile);
 LVS_ENCODING(director, TicketKey);

@@ -17,7 +17,7 @@ set(parts
     certificates/acme_orders.cpp certificates/acme_pauses.cpp certificates/certificates.cpp
     certificates/shared_files.cpp certificates/ticket_keys.cpp certificates/tls.cpp certificates/tls_agent.cpp
     cluster/cluster_agent.cpp cluster/cluster_requests.cpp cluster/cluster_status.cpp cluster/items.cpp
-    cluster/timeline/timeline_link.cpp
+    cluster/report_link.cpp cluster/timeline/timeline_link.cpp
     director/director.cpp director/handoff/handoff.cpp director/handoff/handoff_writer.cpp director/lifecycle.cpp
     director/loop.cpp director/output.cpp director/reload/dry_run_policy.cpp director/reload/new_addresses.cpp
     director/reload/new_ports.cpp director/reload/planner.cpp director/reload/reloader.cpp director/reload/rollouts.cpp
@@ -35,6 +35,7 @@ set(parts
     status/snapshot/snapshot.cpp status/snapshot/transitions.cpp)
 set(drivers
     api/io/change_backlog.cpp api/io/notifier.cpp api/io/operator_driver.cpp api/io/status_publisher.cpp
+    api/io/view_publisher.cpp
     balancing/clients/io/client_driver.cpp balancing/flows/io/flow_driver.cpp
     balancing/health/io/check_driver.cpp balancing/health/io/checker_status.cpp
     balancing/health/io/checks_via_service.cpp balancing/table/io/conn_sync.cpp balancing/table/io/kernel.cpp

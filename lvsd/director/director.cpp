@@ -25,13 +25,14 @@ bool is_periodic(const Input& input) {
 // It needs a step, but the status shows only its consequences.
 bool is_internal(const Input& input) {
     return is_input_of<Request, ConfigLoaded, ListRead, TrialRun, witness::Tried, Stored, ClusterStored, SessionsListed,
-                       cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced>(input);
+                       cluster::LinkEvent, timeline::PeerMessage, ClientsCounted, RequestTraced, status::MemberReport>(
+        input);
 }
 
 // These are dropped while lvsd starts or stops.
 bool needs_running_config(const Input& input) {
     return is_input_of<CheckResult, CheckRun, ConnectionsFailed, CertificatesRead, cluster::LinkEvent,
-                       timeline::PeerMessage, FlowsSampled>(input);
+                       timeline::PeerMessage, FlowsSampled, status::MemberReport>(input);
 }
 
 }  // namespace
@@ -87,7 +88,7 @@ void Director::route(Time now, Input& input) {
         [&](KernelRead& read) { poller_.on_kernel(now, read); },
         [&](FlowsSampled& sampled) { flows_.on_sampled(now, sampled); },
         [&](SessionsListed&) { table_.on_listed(); },
-        [&](ClientsCounted& counted) { commands_.on_counted(now, counted); },
+        [&](ClientsCounted& counted) { commands_.on_counted(counted); },
         [&](RequestTraced& traced) {
             out_.add(Reply{traced.id, std::move(traced.answer)});
         },
@@ -116,6 +117,7 @@ void Director::route(Time now, Input& input) {
         [&](ConnectionsSent& sent) { routers_.on_sent(std::move(sent)); },
         [&](cluster::LinkEvent& event) { cluster_.on_event(now, event); },
         [&](timeline::PeerMessage& message) { timeline_.send(std::move(message)); },
+        [&](status::MemberReport& report) { reports_.send(now, std::move(report)); },
         [&](ClusterStored& stored) { cluster_.on_stored(now, stored); },
         [&](Stored& stored) {
             auto orders = handoff_.on_stored(now, stored, out_.effects());
@@ -160,6 +162,7 @@ void Director::update(Time now, const Observed& observed) {
     cluster_.update(now, observed.neighbors, out_.effects());
     config_.read_added_servers();
     timeline_.update();
+    reports_.update();
     for (const auto& envelope : cluster_.replica().take_messages()) {
         timeline_.on_message(envelope);
         reloader_.on_message(now, envelope);

@@ -22,6 +22,7 @@
 #include "lvsd/balancing/health/health_monitor.hpp"
 #include "lvsd/balancing/health/poller.hpp"
 #include "lvsd/balancing/table/table_writer.hpp"
+#include "lvsd/cluster/report_link.hpp"
 #include "lvsd/cluster/timeline/timeline_link.hpp"
 #include "lvsd/failover/claims/claims.hpp"
 #include "lvsd/failover/ranking/mastership.hpp"
@@ -75,6 +76,7 @@ private:
     // A part can use only those above it.
     ClusterAgent cluster_;
     TimelineLink timeline_{cluster_.replica(), out_};
+    ReportLink reports_{cluster_.replica(), out_};
     HandoffWriter handoff_{std::move(start_.former.handoff), start_.former.is_stored, cluster_.replica().overrides()};
     HostMonitor host_{engine_, out_};
     ServerLists lists_{cluster_.replica(), out_, desired_};

@@ -32,6 +32,7 @@
 #include "lvsd/host/preflight/neighbor_table.hpp"
 #include "lvsd/proxy/move.hpp"
 #include "lvsd/proxy/services/proxied_services.hpp"
+#include "lvsd/status/member_report.hpp"
 #include "vrrp/event.hpp"
 
 namespace lvs::director {
@@ -169,12 +170,12 @@ struct RequestTraced {     // answers TraceProxy
     RequestId id{};
     dbus::Answer answer;
 };
-using Input =
-    std::variant<Signal, Request, ConfigLoaded, CertificatesRead, ListRead, HostFacts, PathsRead, TableFound,
-                 KernelRead, ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event, RoleRead,
-                 RoutersRead, ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed, cluster::LinkEvent,
-                 FilesWritten, ClusterStored, AcmeReported, model::GrantRequest, heartbeat::Ballot, witness::Progress,
-                 witness::Tried, ClaimEnded, timeline::PeerMessage, ClientsCounted, RequestTraced, FlowsSampled>;
+using Input = std::variant<Signal, Request, ConfigLoaded, CertificatesRead, ListRead, HostFacts, PathsRead, TableFound,
+                           KernelRead, ConnectionsFailed, CheckResult, CheckRun, CheckSkipped, TrialRun, vrrp::Event,
+                           RoleRead, RoutersRead, ReachRead, heartbeat::Peers, Stored, ConnectionsSent, SessionsListed,
+                           cluster::LinkEvent, FilesWritten, ClusterStored, AcmeReported, model::GrantRequest,
+                           heartbeat::Ballot, witness::Progress, witness::Tried, ClaimEnded, timeline::PeerMessage,
+                           ClientsCounted, RequestTraced, FlowsSampled, status::MemberReport>;
 
 // The drivers have seen the Desired of the last step, and may still be working on it.
 struct Observed {

@@ -337,6 +337,7 @@ Deadline RunningConfig::deadline() const {
 void RunningConfig::describe(Readings& readings) const {
     auto& daemon = readings.daemon;
     readings.resolutions = resolutions();
+    readings.served = &served_;
     daemon.config.path = path_;
     daemon.config.generation = reloads();
     daemon.config.loaded = Wall{readings.wall_offset_ns}(loaded_.value);

@@ -14,6 +14,10 @@ const AlertKindRow& row_of(AlertKind kind) {
     return *row;
 }
 
+Impact impact_of(const Alert& alert) {
+    return row_of(alert.kind).impact;
+}
+
 void AlertList::add(AlertKind kind, WallTime since, std::string_view summary, std::string_view detail,
                     std::string_view command, HostFault possible_cause) {
     add({.summary = std::string(summary),
@@ -41,8 +45,8 @@ std::vector<Alert> AlertList::take() {
     }
 
     for (auto& alert : alerts_)
-        alert.is_urgent = row_of(alert.kind).severity == Severity::urgent;
-    std::ranges::stable_partition(alerts_, &Alert::is_urgent);
+        alert.is_urgent = impact_of(alert) != Impact::warning;
+    std::ranges::stable_sort(alerts_, {}, impact_of);
     return std::exchange(alerts_, {});
 }
 

@@ -12,6 +12,7 @@
 namespace lvs::status {
 
 [[nodiscard]] const AlertKindRow& row_of(AlertKind kind);
+[[nodiscard]] Impact impact_of(const Alert& alert);
 
 class AlertList {
 public:
@@ -26,7 +27,7 @@ public:
     // Counts an alert that take() of another list has returned, and adds it if there is room.
     void merge(const Alert& alert);
 
-    // Returns the alerts, the urgent ones first. For each kind that has lacked room, one alert stands for the rest.
+    // Returns the alerts, in the order of their Impact. For each kind that has lacked room, one alert stands for the rest.
     [[nodiscard]] std::vector<Alert> take();
 
 private:

@@ -31,7 +31,9 @@ constexpr std::array kAlertMeanings{
                  "adverts or messages."},
     AlertMeaning{AlertKind::no_standby, "Another director is gone, stopped or not ready, so it would not take over."},
     AlertMeaning{AlertKind::alone, "This director hears no other one on the cluster link."},
-    AlertMeaning{AlertKind::peer, "Another director has an alert that only it can notice. Run `lvsctl doctor` there."},
+    AlertMeaning{AlertKind::peer,
+                 "Another director has an alert, and this one knows only its summary: they share no key, or that "
+                 "director is newer. Run `lvsctl doctor` there."},
     AlertMeaning{AlertKind::clock, "The clock of another director differs by 30 seconds or more."},
     AlertMeaning{
         AlertKind::self_check,
@@ -138,6 +140,7 @@ constexpr std::array kAlertMeanings{
                  "In the last minute, a service has lost requests that waited for a free server."},
     AlertMeaning{AlertKind::sentinel,
                  "A Sentinel of a redis check names no primary, so the other Sentinels may lose their majority."},
+    AlertMeaning{AlertKind::no_master, "A virtual router is held, and no other director is ready to be its master."},
 };
 static_assert(std::ranges::equal(kAlertMeanings, kAlertKinds, {}, &AlertMeaning::kind, &AlertKindRow::value),
               "each kind of alert needs a meaning, in the order of kAlertKinds");
@@ -148,7 +151,7 @@ std::string alert_reference() {
     boost::json::array kinds;
     for (std::size_t i = 0; i < kAlertKinds.size(); ++i) {
         const auto& row = kAlertKinds[i];
-        const bool is_urgent = row.severity == Severity::urgent;
+        const bool is_urgent = row.impact != Impact::warning;
         kinds.push_back(
             boost::json::object{{"kind", row.text}, {"urgent", is_urgent}, {"meaning", kAlertMeanings[i].text}});
     }

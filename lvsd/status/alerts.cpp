@@ -29,25 +29,6 @@ std::string command_for(SelfCheckFault fault, const HostCommands& host) {
     return "lvsctl doctor";
 }
 
-Totals totals_of(const Services& services) {
-    Totals sum;
-    for (const auto& service : services) {
-        sum.services += service.is_leaving ? 0 : 1;
-        sum.services_up += service.state == ServiceState::up ? 1 : 0;
-        sum.servers += service.servers_total;
-        sum.servers_up += service.servers_up;
-        sum.overrides += service.overrides;
-
-        sum.active_connections += service.active_connections;
-        if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
-        sum.udp_flows += service.udp_flows;
-        sum.connection_rate += service.traffic.connection_rate;
-        sum.in_byte_rate += service.traffic.in_byte_rate;
-        sum.out_byte_rate += service.traffic.out_byte_rate;
-    }
-    return sum;
-}
-
 class Search : private AlertList {
 public:
     Search(const Snapshot& snapshot, Problems problems, const HostCommands& host)
@@ -236,11 +217,9 @@ private:
             return;
         }
 
-        const auto ask = "lvsctl doctor  # on " + peer.name;
         if (!peer.ready)
             add(AlertKind::no_standby, {}, fmt::format("director {} is not ready to take over", peer.name),
-                peer.not_ready_reason, ask);
-        if (!peer.alert.empty()) add(AlertKind::peer, {}, fmt::format("on {}: {}", peer.name, peer.alert), "", ask);
+                peer.not_ready_reason, "lvsctl doctor  # on " + peer.name);
         if (const auto apart = std::chrono::abs(peer.clock_ahead); apart >= kWrongClock)
             add(AlertKind::clock, {},
                 fmt::format("the clock of {} differs, so the journals do not fit together", peer.name),
@@ -300,6 +279,14 @@ private:
                std::chrono::abs(snapshot_.taken - snapshot_.daemon.config.loaded) < kFirstResult;
     }
 
+    // Only a director that answers is known to have no address.
+    [[nodiscard]] bool is_no_peer_ready() const {
+        const auto peers = snapshot_.cluster.peers();
+        return !peers.empty() && std::ranges::all_of(peers, [](const Peer& peer) {
+            return peer.state == PeerState::present && peer.masters == 0 && !peer.ready;
+        });
+    }
+
     void check_router(const Router& router, const RouterInstance& instance) {
         const auto about = [&](std::string_view summary) {
             return fmt::format("virtual router {} ({}) {}", router.name, to_string(instance.family), summary);
@@ -307,6 +294,8 @@ private:
 
         const auto remedy =
             fmt::format("lvsctl enable --director  # for this router alone: lvsctl release {}", router.name);
+        if (instance.held && is_no_peer_ready() && count(AlertKind::no_master))
+            add(AlertKind::no_master, {}, about("has no master"), "every director is held, or is not ready", remedy);
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
                 "an operator ran lvsctl hold or drain --director", remedy);
@@ -330,6 +319,25 @@ private:
 
 }  // namespace
 
+Totals totals_of(const Services& services) {
+    Totals sum;
+    for (const auto& service : services) {
+        sum.services += service.is_leaving ? 0 : 1;
+        sum.services_up += service.state == ServiceState::up ? 1 : 0;
+        sum.servers += service.servers_total;
+        sum.servers_up += service.servers_up;
+        sum.overrides += service.overrides;
+
+        sum.active_connections += service.active_connections;
+        if (service.mode != ServiceMode::ipvs) sum.proxied_connections += service.active_connections;
+        sum.udp_flows += service.udp_flows;
+        sum.connection_rate += service.traffic.connection_rate;
+        sum.in_byte_rate += service.traffic.in_byte_rate;
+        sum.out_byte_rate += service.traffic.out_byte_rate;
+    }
+    return sum;
+}
+
 void sum_up(Snapshot& snapshot, const Problems& problems, const HostCommands& host) {
     snapshot.daemon.totals = totals_of(snapshot.services);
     snapshot.daemon.alerts = Search(snapshot, problems, host).run();
@@ -340,10 +348,6 @@ std::string membership_text(Membership membership, std::string_view announces) {
     if (membership == Membership::starting) return "is starting";
     return fmt::format("{}announces {}", membership == Membership::leaving ? "is leaving and " : "",
                        announces.empty() ? "addresses" : announces);
-}
-
-bool is_local(const Alert& alert) {
-    return row_of(alert.kind).noticed_by == NoticedBy::self;
 }
 
 }  // namespace lvs::status

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// Finds in the state everything that needs an operator. lvsctl status, top and doctor, the Cockpit page, D-Bus and the
-// metrics all show this one list, so no screen is green while another one is red. Pure.
+// Finds in the state of this director everything that needs an operator. cluster_view.hpp adds the alerts of the others.
+// Every screen shows that one list, so none is green while another one is red. Pure.
 //
 // The texts of an alert contain no age, so it compares equal as long as it lasts. lvsd/api/dbus/api.md lists the kinds.
 #pragma once
@@ -23,7 +23,7 @@ void sum_up(Snapshot& snapshot, const Problems& problems = {}, const HostCommand
 
 inline constexpr std::size_t kMaxAlertsPerKind = 8;  // further alerts of a kind are summed up in one
 
-// Whether the other directors cannot see this alert themselves, so this director must tell them.
-[[nodiscard]] bool is_local(const Alert& alert);
+// Returns the sums over the services.
+[[nodiscard]] Totals totals_of(const Services& services);
 
 }  // namespace lvs::status

@@ -131,6 +131,9 @@ void fields(V& visit, S& s) {
     visit("possible_cause", s.possible_cause);
     visit("service", s.service);
     visit("more", s.more);
+    visit("directors", s.directors);
+    visit("affects_clients", s.affects_clients);
+    visit("secondary", s.is_secondary);
 }
 
 template <class V, Either<Totals> S>
@@ -304,6 +307,16 @@ void fields(V& visit, S& s) {
     visit("forced", s.forced);
 }
 
+template <class V, Either<DirectorReport> S>
+void fields(V& visit, S& s) {
+    visit("director", s.director);
+    visit("taken_us", s.taken);
+    visit("old", s.is_old);
+    visit("has_clients", s.has_clients);
+    visit("alerts", s.alerts);
+    visit("totals", s.totals);
+}
+
 template <class V, Either<Cluster> S>
 void fields(V& visit, S& s) {
     visit("name", s.name);
@@ -319,6 +332,7 @@ void fields(V& visit, S& s) {
     visit("replicates", s.replicates);
     visit("witness", s.witness);
     visit("history", s.history);
+    visit("reports", s.reports, kSilent);
 }
 
 template <class V, Either<CheckChange> S>
@@ -539,6 +553,7 @@ void fields(V& visit, S& s) {
     visit("late_binding", s.late_binding);
     visit("full_nat", s.full_nat);
     visit("leaving", s.is_leaving);
+    visit("served_by", s.served_by);
     visit("queues", s.queues, kSilent);
     visit("responses", s.responses, kSilent);
     visit("routes", s.routes, kSilent);

@@ -41,6 +41,16 @@ std::vector<Member> Cluster::members() const {
     return out;
 }
 
+std::vector<Alert> Snapshot::own_alerts() const {
+    auto alerts = daemon.alerts;
+    std::erase_if(alerts, [this](const Alert& alert) { return !alert.is_on(cluster.name); });
+    return alerts;
+}
+
+bool Snapshot::has_own_alert(AlertKind kind) const {
+    return std::ranges::contains(own_alerts(), kind, &Alert::kind);
+}
+
 Selected select_services(const Services& services, const Selection& selection) {
     std::vector<std::size_t> found;
     for (std::size_t position = 0; position < services.size(); ++position)

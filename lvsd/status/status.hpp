@@ -17,6 +17,7 @@
 // Pure: no clock, no I/O. Times are wall-clock times, given by main. Time zero means "never".
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -141,6 +142,16 @@ struct Alert {
     HostFault possible_cause = HostFault::none;  // explains the alert, if `lvsd --check` finds it
     std::string service{};                       // empty: it is not about one service
     std::uint64_t more = 0;                      // not 0: it stands for this many further alerts of its kind
+
+    // Only ClusterView sets the following.
+    std::vector<std::string> directors{};  // they have it; sorted; empty: all that report
+    bool affects_clients = false;          // they fail now, and not only after a failover or a restart
+    bool is_secondary = false;             // it belongs to the same outage as the last alert before it that is not
+
+    // Returns whether the director with this name has it.
+    [[nodiscard]] bool is_on(std::string_view director) const {
+        return directors.empty() || std::ranges::contains(directors, director);
+    }
     friend bool operator==(const Alert&, const Alert&) = default;
 };
 
@@ -328,7 +339,7 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
     std::string difference;                    // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;        // names of our routers of which both are master
-    std::string alert;                         // the first of its alerts that only it can see; empty: none
+    std::string alert;                         // the summary of its first alert; empty: none
     Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerPath> paths;
@@ -362,6 +373,16 @@ struct Witness {
     friend bool operator==(const Witness&, const Witness&) = default;
 };
 
+struct DirectorReport {  // the last word of one director about itself
+    std::string director;
+    WallTime taken;
+    bool is_old = false;  // it is silent now, so nothing of this counts in the rest of the state
+    bool has_clients = false;
+    std::vector<Alert> alerts;
+    Totals totals;
+    friend bool operator==(const DirectorReport&, const DirectorReport&) = default;
+};
+
 struct Cluster {
     std::string name;             // this director's name, as the others show it
     bool channel = false;         // it is on
@@ -375,6 +396,7 @@ struct Cluster {
     bool replicates = false;        // the replication link is on
     std::vector<Revision> history;  // the oldest first
     Witness witness{};
+    std::vector<DirectorReport> reports{};  // this director's and the members', by name; only ClusterView sets them
 
     // Returns the other directors that have a report on the cluster link: those whose state is not `unknown`.
     [[nodiscard]] std::vector<Peer> peers() const;
@@ -673,6 +695,7 @@ struct Service {
     std::optional<FullNatStatus> full_nat;          // absent: not used
     bool is_leaving = false;                        // a reload has removed it, and its servers drain
     bool is_active = true;  // false: it exists only on the master, which this director is not; not in the JSON
+    std::vector<std::string> served_by{};  // the directors that get its clients, sorted
     std::vector<HttpRoute> routes;
     std::vector<Queue> queues{};  // only of pools that have a limit, or in which a request has waited
     bool is_persistent = false;
@@ -721,6 +744,11 @@ struct Snapshot {
     Services services;            // in the order of the configuration
     bool server_traffic = true;   // whether metrics and D-Bus objects show the traffic of each server; not in the JSON
     std::vector<Certificate> certificates{};
+
+    // Returns the alerts that this director has itself.
+    [[nodiscard]] std::vector<Alert> own_alerts() const;
+    [[nodiscard]] bool has_own_alert(AlertKind kind) const;
+
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };
 

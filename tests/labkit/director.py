@@ -142,11 +142,14 @@ class Director:
             for server in each["servers"]
         }
 
+    def own_alerts(self) -> list[dict]:
+        """Without those that only other members have."""
+        cluster = self.status().get("cluster", {})
+        return next((each["alerts"] for each in cluster.get("reports", []) if each["director"] == cluster["name"]), [])
+
     def evidence(self, kind: str) -> str:
-        """The evidence of all alerts of that kind."""
-        return "\n".join(
-            each["detail"] for each in self.status().get("daemon", {}).get("alerts", []) if each["kind"] == kind
-        )
+        """The evidence of this director's alerts of that kind."""
+        return "\n".join(each["detail"] for each in self.own_alerts() if each["kind"] == kind)
 
     def wait_routers(self, state: str, timeout: float = 20) -> None:
         wait_for(
@@ -208,7 +211,8 @@ class Member(Director):
         return [each["name"] for each in self.json("cluster")["members"] if each["connected"]]
 
     def alerts(self) -> list[str]:
-        return [f"{each['kind']}: {each['summary']}" for each in self.status()["daemon"]["alerts"]]
+        assert self.status(), "lvsd does not answer"
+        return [f"{each['kind']}: {each['summary']}" for each in self.own_alerts()]
 
 
 def make_members(nodes, config: str) -> list[Member]:

@@ -90,6 +90,7 @@ void Commands::update(Time now, const Observed& observed) {
     }
     requests_.clear();
     servers_.update(now);
+    client_lists_.update(now);
 }
 
 void Commands::on_phase(Time now, Phase phase) {

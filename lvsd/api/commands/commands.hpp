@@ -27,11 +27,14 @@ public:
     // While lvsd starts or stops, it answers NotReady at once. Every answer is a Reply effect.
     void on_request(Request request);
 
-    // Takes a member's question or answer about a command to servers, and ignores other messages.
-    void on_message(Time now, const cluster::Envelope& envelope) { servers_.on_message(now, envelope); }
+    // Takes a member's question or answer about servers or clients, and ignores other messages.
+    void on_message(Time now, const cluster::Envelope& envelope) {
+        servers_.on_message(now, envelope);
+        client_lists_.on_message(envelope);
+    }
 
-    // Answers the callers of ListClients that wait for this count.
-    void on_counted(Time now, const ClientsCounted& counted) { client_lists_.on_counted(now, counted); }
+    // Takes the count for which callers of ListClients and members wait.
+    void on_counted(const ClientsCounted& counted) { client_lists_.on_counted(counted); }
 
     // Answers all commands that still wait when the phase becomes `stopping`. Other phases have no effect.
     void on_phase(Time now, Phase phase) override;
@@ -44,7 +47,8 @@ public:
     }
 
     [[nodiscard]] Deadline deadline() const override {
-        return if_after(out_.last_step().time, earliest({cluster_requests_.deadline(), servers_.deadline()}));
+        return if_after(out_.last_step().time,
+                        earliest({cluster_requests_.deadline(), servers_.deadline(), client_lists_.deadline()}));
     }
 
 private:

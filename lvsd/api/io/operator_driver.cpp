@@ -23,13 +23,14 @@ OperatorDriver::OperatorDriver(asio::io_context& loop, const Options& options, r
       host_name_(options.name),
       timeline_(loop, options.state_dir, callbacks, [this](const auto& alerts) { inherit_alerts(alerts); }),
       backlog_(loop, [this](events::Event event, Time when) { emit(std::move(event), when); }),
+      view_(loop, view_callbacks()),
       notifier_(loop, runner, stats.notify, callbacks.emit),
       metrics_(loop, options.metrics_path, metrics_callbacks()) {}
 
 Result<void> OperatorDriver::listen(const std::string& socket_path) {
     bus_.emplace(loop_);
-    bus_->show_trends(trends_);
-    bus_->on_call(refresh_);
+    bus_->show_trends(view_.view());
+    bus_->on_call(std::bind_front(&OperatorDriver::on_reader, this));
     bus_->show_events(stream_);
     bus_->on_timeline([this](const events::Query& query, dbus::Reply reply) {
         const auto& shown = publisher_.shown();
@@ -75,6 +76,7 @@ void OperatorDriver::perform(OperatorEffect effect, const Desired&) {
                           [this](const EmitChanges& many) { backlog_.add(monotonic_now(), many.changes); },
                           [](const LogWarning& line) { log(Level::warning, ev::reload, to_string(line.warning)); },
                           [this](const Reply& each) { reply(each); },
+                          [this](ReportArrived& arrived) { view_.on_report(std::move(arrived)); },
                           [this](timeline::PeerMessage& message) { timeline_.receive(std::move(message)); }},
                effect);
 }
@@ -103,18 +105,31 @@ void OperatorDriver::reply(const Reply& reply) {
     callers_.extract(reply.id).mapped()(reply.answer);
 }
 
+void OperatorDriver::on_reader(const status::Selection& wanted, bool is_screen) {
+    view_.on_reader(wanted);
+    refresh_(wanted, is_screen);
+}
+
+ViewPublisher::Callbacks OperatorDriver::view_callbacks() {
+    return {.show = [this](StatusPublisher::Snapshot view) { bus_->update(std::move(view)); },
+            .send = callbacks_.handle,
+            .refresh = [this](const status::Selection& wanted) { refresh_(wanted, wanted.count != 0); }};
+}
+
+// Prometheus scrapes each director and adds up their figures itself. So only the outages are those of the cluster.
 metrics::Exposition OperatorDriver::scrape(metrics::Format format) {
     refresh_(status::kAllServices, false);
     ++stats_.scrapes;
-    const auto& shown = publisher_.shown();
-    return metrics::Exposition(shown ? shown : std::make_shared<const status::Snapshot>(), stats_, format);
+    stats_.cluster_alerts = view_.shown()->daemon.alerts;
+
+    const auto& own = publisher_.shown();
+    return metrics::Exposition(own ? own : std::make_shared<const status::Snapshot>(), stats_, format);
 }
 
 metrics::Client::Callbacks OperatorDriver::metrics_callbacks() {
     const auto read_page = [this](const metrics::PageQuery& query) {
-        refresh_(metrics::selection_of(query), true);
-        const auto& shown = publisher_.shown();
-        return shown ? metrics::page_json(query, *shown, trends_) : std::string();
+        on_reader(metrics::selection_of(query), true);
+        return metrics::page_json(query, *view_.shown(), view_.view());
     };
     const auto on_failure = [this](const std::string& reason) {
         callbacks_.emit(events::daemon_event(ev::metrics_failed, Level::error, reason));
@@ -127,8 +142,7 @@ metrics::Client::Callbacks OperatorDriver::metrics_callbacks() {
 }
 
 void OperatorDriver::show(StatusPublisher::Snapshot snapshot) {
-    trends_.record(*snapshot);
-    bus_->update(std::move(snapshot));
+    view_.on_snapshot(std::move(snapshot));
 }
 
 // ---- events -----------------------------------------------------------------------------------------------
@@ -184,6 +198,7 @@ void OperatorDriver::report_readiness(const Desired& desired) {
 void OperatorDriver::report_stop() {
     manager_.stopping();
     publisher_.stop();
+    view_.stop();
     alert_timer_.cancel();
 }
 

@@ -17,6 +17,7 @@
 #include "lvsd/api/io/change_backlog.hpp"
 #include "lvsd/api/io/notifier.hpp"
 #include "lvsd/api/io/status_publisher.hpp"
+#include "lvsd/api/io/view_publisher.hpp"
 #include "lvsd/api/metrics/io/client.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/io/timer.hpp"
@@ -28,7 +29,6 @@
 #include "lvsd/status/alert_events.hpp"
 #include "lvsd/status/problems.hpp"
 #include "lvsd/status/snapshot/server_names.hpp"
-#include "lvsd/status/trends.hpp"
 
 namespace lvs::director {
 
@@ -80,7 +80,7 @@ public:
     // Takes all present alerts, and emits the events that are due for those that have begun or ended.
     void emit_alerts(const std::vector<status::Alert>& alerts);
 
-    // Records the snapshot for the trends, and publishes it on D-Bus. It must not be null.
+    // Takes this director's snapshot into the view of the cluster, and publishes that on D-Bus. It must not be null.
     void show(StatusPublisher::Snapshot snapshot);
 
     // Sends the line for `systemctl status` to the service manager, unless it has not changed.
@@ -98,6 +98,8 @@ private:
     void reply(const Reply& reply);
     void inherit_alerts(const std::vector<events::AlertName>& alerts);
     void on_command(const dbus::Command& command, const dbus::Caller& caller, dbus::Reply reply);
+    void on_reader(const status::Selection& wanted, bool is_screen);
+    [[nodiscard]] ViewPublisher::Callbacks view_callbacks();
     [[nodiscard]] metrics::Exposition scrape(metrics::Format format);
     [[nodiscard]] metrics::Client::Callbacks metrics_callbacks();
 
@@ -121,7 +123,7 @@ private:
     LastSeen named_servers_;
     TimelineWriter timeline_;
     ChangeBacklog backlog_;
-    status::Trends trends_;
+    ViewPublisher view_;
     std::optional<dbus::BusServer> bus_;
     Notifier notifier_;
     metrics::Client metrics_;

@@ -20,11 +20,22 @@ void add_limit(Samples& out, const DaemonRow& row, std::uint64_t status::LimitSt
 
 // ---- lvsd as a whole
 
+void add_outages(Samples& out, const DaemonRow& row) {
+    std::set<std::string> outages;
+    for (const auto& alert : row.stats.cluster_alerts)
+        if (alert.is_urgent && !alert.is_secondary)
+            outages.insert(label("kind", to_string(alert.kind)) + "," + label("service", alert.service) + "," +
+                           label("harm", alert.affects_clients ? "now" : "later"));
+
+    for (const auto& labels : outages)
+        out.add(1, labels);
+}
+
 const std::array kDaemon{
     Family<DaemonRow>{
         "lvsd_build_info", kGauge, "Version of lvsd; always 1.",
         [](Samples& out, const DaemonRow& row) { out.add(1, label("version", row.snapshot.daemon.version)); }},
-    Family<DaemonRow>{"lvsd_alert", kGauge, "1 for each kind of alert; lvsctl status says what to do.",
+    Family<DaemonRow>{"lvsd_alert", kGauge, "1 for each kind of alert on this director; lvsctl status says what to do.",
                       [](Samples& out, const DaemonRow& row) {
                           std::set<status::AlertKind> told;
                           for (const auto& alert : row.snapshot.daemon.alerts)
@@ -32,6 +43,9 @@ const std::array kDaemon{
                                   out.add(1, label("kind", to_string(alert.kind)) + "," +
                                                  label("urgent", alert.is_urgent ? "yes" : "no"));
                       }},
+    Family<DaemonRow>{"lvsd_outage", kGauge,
+                      "1 for the first alert of each outage in the whole cluster. harm: clients fail now, or later.",
+                      add_outages},
     Family<DaemonRow>{"lvsd_config_on_disk_loaded", kGauge, "1 if the files on disk are the configuration in force.",
                       [](Samples& out, const DaemonRow& row) {
                           out.add(row.snapshot.daemon.config.changed == status::WallTime{} ? 1 : 0);

@@ -73,6 +73,7 @@ struct Stats {
     } notify;
     std::uint64_t scrapes = 0;
     std::map<std::string, status::WallTime> certificates;  // by file: when the certificate in use expires
+    std::vector<status::Alert> cluster_alerts;             // from the view of the cluster
 };
 
 // ---- as text --------------------------------------------------------------------------------------------

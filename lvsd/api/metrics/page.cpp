@@ -23,8 +23,8 @@ status::Selection selection_of(const PageQuery& query) {
     return selection;
 }
 
-std::string page_json(const PageQuery& query, const status::Snapshot& snapshot, const status::Trends& trends) {
-    if (query.view == PageView::trend) return to_json(trends.of(query.name));
+std::string page_json(const PageQuery& query, const status::Snapshot& snapshot, const status::ClusterView& view) {
+    if (query.view == PageView::trend) return to_json(view.trend(query.name));
     return to_json(overview_of(snapshot, selection_of(query)));
 }
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <string>
 
+#include "lvsd/status/cluster_view.hpp"
 #include "lvsd/status/status.hpp"
-#include "lvsd/status/trends.hpp"
 
 namespace lvs::metrics {
 
@@ -34,7 +34,7 @@ struct PageQuery {
 
 // Returns the answer to a valid query. It has only what every local user may read.
 [[nodiscard]] std::string page_json(const PageQuery& query, const status::Snapshot& snapshot,
-                                    const status::Trends& trends);
+                                    const status::ClusterView& view);
 
 // Returns the services that the answer to `query` shows. A trend shows none.
 [[nodiscard]] status::Selection selection_of(const PageQuery& query);

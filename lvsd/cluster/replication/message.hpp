@@ -124,6 +124,23 @@ struct ChecksEnded {
     std::string failure{};  // empty: all servers have passed
 };
 
+// For `lvsctl clients` (lvsd/balancing/clients/client_lists.hpp).
+struct AskClients {
+    std::uint64_t question = 0;
+    std::string service{};  // empty: all
+    std::string order{};    // the name of a dbus::ClientOrder
+    std::uint32_t count = 0;
+};
+struct ClientRow {  // a proxy::ClientCount
+    std::uint64_t service = 0, network = 0;
+    std::uint64_t open = 0, connections = 0, requests = 0, bytes = 0, limited = 0, denied = 0;
+};
+struct ClientsListed {
+    std::uint64_t question = 0;
+    std::vector<ClientRow> clients{};  // the heaviest ones, and the most limited ones
+    bool is_complete = true;
+};
+
 // The timeline (lvsd/cluster/timeline/timeline.hpp). A run is one lvsd process; times are microseconds since 1970.
 struct EventRecord {
     std::uint64_t run = 0, sequence = 0;
@@ -146,8 +163,8 @@ struct Events {
 
 struct UnknownMessage {};  // its kind or its topic is of a later version; the receiver ignores it
 
-using Message =
-    std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted, ProposeChange,
-                 ChangeVote, WantEvents, Events, AwaitChecks, ChecksEnded, Report, UnknownMessage>;
+using Message = std::variant<Hello, Welcome, Update, Saved, Prepare, Vote, Switch, Finish, CountConnections, Counted,
+                             ProposeChange, ChangeVote, WantEvents, Events, AwaitChecks, ChecksEnded, Report,
+                             AskClients, ClientsListed, UnknownMessage>;
 
 }  // namespace lvs::cluster

@@ -65,6 +65,9 @@ LVS_PROTO_FIELDS(cluster::CountConnections, question, target);
 LVS_PROTO_FIELDS(cluster::Counted, question, connections, is_draining, is_in_use, is_counting);
 LVS_PROTO_FIELDS(cluster::AwaitChecks, question, target, timeout);
 LVS_PROTO_FIELDS(cluster::ChecksEnded, question, failure);
+LVS_PROTO_FIELDS(cluster::AskClients, question, service, order, count);
+LVS_PROTO_FIELDS(cluster::ClientRow, service, network, open, connections, requests, bytes, limited, denied);
+LVS_PROTO_FIELDS(cluster::ClientsListed, question, clients, is_complete);
 LVS_PROTO_FIELDS(cluster::EventRecord, run, sequence, director, time, quota, json, owner);
 LVS_PROTO_FIELDS(cluster::WantEvents, known, after);
 LVS_PROTO_FIELDS(cluster::Events, records, last, run, now, held);
@@ -102,6 +105,10 @@ struct Mapping<cluster::Message> {
                 [&field](const cluster::WantEvents& each) { protobuf::write(each, *field.mutable_want_events()); },
                 [&field](const cluster::Events& each) { protobuf::write(each, *field.mutable_events()); },
                 [&field](const cluster::Report& each) { protobuf::write(each, *field.mutable_report()); },
+                [&field](const cluster::AskClients& each) { protobuf::write(each, *field.mutable_ask_clients()); },
+                [&field](const cluster::ClientsListed& each) {
+                    protobuf::write(each, *field.mutable_clients_listed());
+                },
                 [](cluster::UnknownMessage) {},
             },
             message);
@@ -145,6 +152,10 @@ struct Mapping<cluster::Message> {
                 return protobuf::take(*field.mutable_events(), message.emplace<cluster::Events>());
             case Field::kReport:
                 return protobuf::take(*field.mutable_report(), message.emplace<cluster::Report>());
+            case Field::kAskClients:
+                return protobuf::take(*field.mutable_ask_clients(), message.emplace<cluster::AskClients>());
+            case Field::kClientsListed:
+                return protobuf::take(*field.mutable_clients_listed(), message.emplace<cluster::ClientsListed>());
             case Field::KIND_NOT_SET:
                 break;
         }

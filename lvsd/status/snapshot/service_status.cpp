@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "lvsd/balancing/health/check_command.hpp"
+#include "lvsd/failover/routers/router_groups.hpp"
 #include "lvsd/status/snapshot/failing_services.hpp"
 
 namespace lvs::director {
@@ -167,6 +168,7 @@ private:
         service.since = wall_(status_.since);
         service.is_leaving = status_.is_leaving;
         service.is_active = status_.is_active;
+        if (facts_.has_clients) service.served_by = {readings_.cluster.name};
 
         service.servers_up = status_.servers_up;
         service.servers_total = static_cast<std::uint32_t>(config_.servers.size());
@@ -304,6 +306,9 @@ ServiceFacts facts_of(const engine::ServiceStatus& status, const Readings& readi
                        .wall_offset_ns = readings.wall_offset_ns,
                        .has_former_proxy = readings.has_former_proxy,
                        .has_stock_module = readings.daemon.ipvs.module == "stock"};
+
+    const bool is_announced = config.announce == model::Announce::never || readings.cluster.is_announcing;
+    facts.has_clients = readings.served != nullptr && readings.served->contains(config.name) && is_announced;
 
     const auto is_member = [](const status::Peer& peer) { return peer.member.has_value(); };
     facts.has_members = std::ranges::any_of(readings.cluster.directors, is_member);

@@ -26,6 +26,7 @@ struct ServiceFacts {
     std::optional<std::string> failure{};  // see find_failure()
 
     std::int64_t wall_offset_ns = 0;
+    bool has_clients = false;
     bool has_members = false;
     bool has_former_proxy = false;
     bool has_stock_module = false;

@@ -20,6 +20,7 @@
 
 namespace lvs::director {
 
+class ServedServices;
 class ServiceParts;
 
 // Converts monotonic times to wall-clock times with a fixed offset.
@@ -44,6 +45,7 @@ struct Readings {
     std::map<std::string, std::string> faults{};  // by tracker: the reason of its last result
     std::optional<vrrp::Snapshot> vrrp{};
     const std::map<std::string, std::vector<status::RankedDirector>>* rankings = nullptr;  // by router
+    const ServedServices* served = nullptr;
     const ipvs::Table* table = nullptr;
     const preflight::UnassignedAddresses* unassigned_address = nullptr;
     const FastShares* fast_shares = nullptr;

@@ -69,8 +69,7 @@ public:
     void declare(CLI::App& app) override { declare_places(app, "that of the running lvsd, or else the usual one"); }
     int run(const Context& context) override {
         if (const auto running = fetch_overview(context.source, {})) {
-            const auto& daemon = running->daemon;
-            for (const auto& alert : daemon.alerts)
+            for (const auto& alert : running->own_alerts())
                 if (alert.kind == status::AlertKind::state_file)
                     fmt::print(stderr, "warning: the archive may be out of date: {}\n", printable(alert.summary));
             use_places_of(*running);

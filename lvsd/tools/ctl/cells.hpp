@@ -84,7 +84,13 @@ template <class E>
 // present, ready and agrees with this one, and otherwise warn.
 [[nodiscard]] Cell peer_cell(const status::Peer& peer, status::WallTime now);
 
-// Returns "SUMMARY: DETAIL (5m ago)". The style is bad for an urgent alert, and otherwise warn.
+// Returns the summary, after "on d1: " unless all directors have the alert.
+[[nodiscard]] std::string alert_title(const status::Alert& alert);
+
+// Returns "TITLE: DETAIL", which is the same on all directors.
+[[nodiscard]] std::string alert_text(const status::Alert& alert);
+
+// Returns "TITLE: DETAIL (5m ago)". The style is bad for an urgent alert, and otherwise warn.
 [[nodiscard]] Cell alert_cell(const status::Alert& alert, status::WallTime now);
 
 // Returns a text such as "2 of 3 services and 5 of 6 servers are up".

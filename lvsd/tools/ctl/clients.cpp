@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // `lvsctl clients`, `block` and `unblock`.
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include "lvsd/status/problems.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
@@ -48,12 +48,18 @@ Table table_of_blocks(const boost::json::array& blocks) {
     return table;
 }
 
+// The directors whose clients the answer has.
+std::vector<std::string> directors_in(const boost::json::value& answer) {
+    return boost::json::value_to<std::vector<std::string>>(answer.at("directors"));
+}
+
 std::string render_clients(const boost::json::value& answer, const View& view) {
     const auto section = [&view](const std::string& title, const Table& table) {
         return paint(title, Style::bold, view.color) + '\n' + table.render(view.color, view.width);
     };
     const auto where =
-        fmt::format("of {} in the last {}", text_of(answer.at("director")), span_in(answer.at("span_us")));
+        fmt::format("of {} in the last {}", printable(fmt::format("{}", fmt::join(directors_in(answer), ", "))),
+                    span_in(answer.at("span_us")));
 
     const auto& heaviest = answer.at("heaviest").as_array();
     auto text = heaviest.empty() ? fmt::format("No clients {}.\n", where)
@@ -70,13 +76,14 @@ std::string render_clients(const boost::json::value& answer, const View& view) {
     return text;
 }
 
-// Names the other directors that get clients.
-std::string clients_elsewhere(const Context& context) {
+// Names the directors that get clients, and are not among the `counted` ones.
+std::string clients_elsewhere(const Context& context, const std::vector<std::string>& counted) {
     const auto overview = fetch_overview(context.source, {});
     if (!overview) return {};
     std::string out;
     for (const auto& peer : overview->cluster.peers())
-        if (peer.state == status::PeerState::present && (peer.masters != 0 || peer.is_announcing))
+        if (peer.state == status::PeerState::present && (peer.masters != 0 || peer.is_announcing) &&
+            !std::ranges::contains(counted, peer.name))
             out += fmt::format("{0} {1}, and counts its own clients: lvsctl --host {0} clients\n", printable(peer.name),
                                peer.masters != 0 ? "is master" : "announces addresses");
     return out;
@@ -96,8 +103,10 @@ public:
             ask(context.source, {"ListClients", {service_, CallOptions{{"sort", order_}, {"count", count_}}}, kLong});
         if (!answer) return report_error(answer.error());
         if (context.json) return report_json(*answer);
-        return print_paged(clients_elsewhere(context) + render_clients(boost::json::parse(*answer), view_of_terminal()),
-                           context.use_pager);
+
+        const auto lists = boost::json::parse(*answer);
+        const auto text = clients_elsewhere(context, directors_in(lists)) + render_clients(lists, view_of_terminal());
+        return print_paged(text, context.use_pager);
     }
 
 private:
@@ -143,7 +152,7 @@ int report_failed_block(const Context& context) {
     const auto overview = fetch_overview(context.source, {});
     if (!overview) return report_error(overview.error());
     const auto failure = status::alert_of({status::Cause::block}, overview->cluster);
-    for (const auto& alert : overview->daemon.alerts)
+    for (const auto& alert : overview->own_alerts())
         if (alert.summary == failure.summary) return report_failure(alert.summary + ": " + alert.detail);
     return kDone;
 }

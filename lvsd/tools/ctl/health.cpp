@@ -20,7 +20,7 @@ bool is_own_failure(const status::Alert& alert) {
     constexpr std::array kElsewhere{
         Kind::no_standby, Kind::service_down,          Kind::two_primaries,  Kind::deposed,        Kind::check_refused,
         Kind::no_answers, Kind::route_failing,         Kind::no_certificate, Kind::config_invalid, Kind::config_fork,
-        Kind::full,       Kind::source_port_exhausted, Kind::data_loss};
+        Kind::full,       Kind::source_port_exhausted, Kind::data_loss,      Kind::no_master};
     return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
 }
 
@@ -36,7 +36,7 @@ public:
         const auto overview = fetch_overview(context.source, {});
         if (!overview) return report_error(overview.error());
 
-        const auto& alerts = overview->daemon.alerts;
+        const auto alerts = overview->own_alerts();
         if (const auto failure = std::ranges::find_if(alerts, is_own_failure); failure != alerts.end() && !is_live_)
             return report_failure(fmt::format("unhealthy: {}{}{}", failure->summary,
                                               failure->detail.empty() ? "" : ": ", failure->detail));

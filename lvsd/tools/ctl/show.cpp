@@ -45,6 +45,18 @@ std::vector<std::string> all_names(const status::Snapshot& snapshot) {
     return names;
 }
 
+bool awaits_counters(const status::Overview& overview) {
+    constexpr std::uint64_t kSmall = 200;  // servers
+    const auto is_stale = [&overview](status::WallTime time) { return overview.taken - time > status::kRateStep; };
+    const auto is_due = [&](const auto& report) {
+        return !report.is_old && report.has_clients && is_stale(report.taken);
+    };
+
+    const auto& ipvs = overview.daemon.ipvs;
+    const bool has_small_table = ipvs.available && ipvs.servers != 0 && ipvs.servers <= kSmall;
+    return (has_small_table && is_stale(ipvs.counted)) || std::ranges::any_of(overview.cluster.reports, is_due);
+}
+
 class Status : public Command {
 public:
     void declare(CLI::App& app) override {
@@ -77,17 +89,12 @@ private:
     static constexpr std::size_t kWidth = 80;  // in a file or pipe
     static constexpr std::uint32_t kServices = 8;
 
-    // The first request makes lvsd read the kernel's counters, and alerts follow from them. A small table takes
+    // The first request makes all directors read their counters, and alerts follow from them. A small table takes
     // about a millisecond.
     static void wait_for_counters(const Context& context) {
-        constexpr std::uint64_t kSmall = 200;  // servers
         for (auto pause = std::chrono::milliseconds(5); pause <= std::chrono::milliseconds(80); pause *= 2) {
             const auto overview = fetch_overview(context.source, {});
-            if (!overview) return;
-            const auto& ipvs = overview->daemon.ipvs;
-            if (!ipvs.available || ipvs.servers == 0 || ipvs.servers > kSmall ||
-                overview->taken - ipvs.counted <= status::kRateStep)
-                return;
+            if (!overview || !awaits_counters(*overview)) return;
             std::this_thread::sleep_for(pause);
         }
     }

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "lvsd/base/text.hpp"
 #include "lvsd/tools/ctl/cells.hpp"
 
 namespace lvs::ctl {
@@ -46,6 +47,19 @@ Cell connections_cell(const status::Totals& totals, const Peer& peer) {
             is_in_step ? Style::plain : Style::warn};
 }
 
+const Totals& own_totals(const Snapshot& snapshot) {
+    const auto& reports = snapshot.cluster.reports;
+    const auto own = std::ranges::find(reports, snapshot.cluster.name, &DirectorReport::director);
+    return own != reports.end() ? own->totals : snapshot.daemon.totals;
+}
+
+std::string last_words(const DirectorReport& report, WallTime now) {
+    const auto& alerts = report.alerts;
+    const auto said = alerts.empty() ? "no alert" : alerts.front().summary + and_more(alerts.size() - 1);
+    return fmt::format("{} said {} ago: {}; {}", report.director, short_span(now - report.taken),
+                       totals_text(report.totals), said);
+}
+
 // This director and the others.
 void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
     const auto& daemon = snapshot.daemon;
@@ -59,8 +73,10 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
 
     for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
-        if (peer.connections) wrap(out, connections_cell(daemon.totals, peer), view.width);
+        if (peer.connections) wrap(out, connections_cell(own_totals(snapshot), peer), view.width);
     }
+    for (const auto& report : cluster.reports)
+        if (report.is_old) wrap(out, {last_words(report, view.now), Style::dim}, view.width);
 
     wrap(out,
          {fmt::format("{}; checks: {}", ipvs_text(daemon.ipvs, daemon.totals.services != 0),
@@ -84,6 +100,10 @@ void append_alerts(Lines& out, const std::vector<Alert>& alerts, std::size_t max
 
     wrap(out, {"ALERTS", Style::bold}, view.width);
     for (const auto& alert : std::span(alerts).first(std::min(max, alerts.size()))) {
+        if (alert.is_secondary) {
+            wrap(out, alert_cell(alert, view.now), view.width, "  also ", 7);
+            continue;
+        }
         wrap(out, alert_cell(alert, view.now), view.width);
         wrap(out, {alert.command, Style::dim}, view.width, "  -> ", 5);
     }
@@ -296,7 +316,7 @@ std::string role_text(const Snapshot& snapshot) {
         }
 
     const auto& name = snapshot.cluster.name.empty() ? snapshot.daemon.hostname : snapshot.cluster.name;
-    const bool knows_routers = std::ranges::count(snapshot.daemon.alerts, AlertKind::starting, &Alert::kind) == 0;
+    const bool knows_routers = !snapshot.has_own_alert(AlertKind::starting);
     if (all == 0) return name + (knows_routers && snapshot.routers.empty() ? " has no virtual router" : " is starting");
     if (masters == all || backups == all) return name + (masters == all ? " is master" : " is backup");
     return fmt::format("{} is master of {} of {} virtual routers", name, masters, all);
@@ -311,9 +331,17 @@ Cell peer_cell(const Peer& peer, WallTime now) {
     return {text, is_fine ? Style::good : Style::warn};
 }
 
+std::string alert_title(const Alert& alert) {
+    if (alert.directors.empty()) return alert.summary;
+    return fmt::format("on {}: {}", fmt::join(alert.directors, ", "), alert.summary);
+}
+
+std::string alert_text(const Alert& alert) {
+    return alert.detail.empty() ? alert_title(alert) : alert_title(alert) + ": " + alert.detail;
+}
+
 Cell alert_cell(const Alert& alert, WallTime now) {
-    auto text = alert.summary;
-    if (!alert.detail.empty()) text += ": " + alert.detail;
+    auto text = alert_text(alert);
     if (alert.since != WallTime{}) text += fmt::format(" ({} ago)", short_span(now - alert.since));
     return {text, alert.is_urgent ? Style::bad : Style::warn};
 }

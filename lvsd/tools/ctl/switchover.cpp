@@ -139,7 +139,7 @@ int take_over(const Context& context, bool is_dry_run) {
 }
 
 bool waits_for_witness(const status::Snapshot& snapshot) {
-    return std::ranges::count(snapshot.daemon.alerts, status::AlertKind::no_lease, &status::Alert::kind) != 0;
+    return snapshot.has_own_alert(status::AlertKind::no_lease);
 }
 
 int show_plan(const Context& context, const status::Snapshot& snapshot, const std::vector<std::string>& routers) {

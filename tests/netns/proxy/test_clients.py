@@ -172,14 +172,7 @@ def test_blocks_hold_on_all_members_and_a_snapshot_brings_none_back(make_cluster
         serving(each) for each in make_members([cluster[f"d{n}"] for n in (1, 2, 3)], CONFIG + router)
     ]
 
-    def backups_name_the_master():
-        masters = [each for each in members if "master" in each.routers().values()]
-        return masters and all(
-            (f"{masters[0].node.name} is master" in each.lvsctl("clients").stdout) == (each not in masters)
-            for each in members
-        )
-
-    wait_for(backups_name_the_master, 30, "the backups say where the clients are")
+    assert [each.json("clients")["directors"] for each in members] == [["d1", "d2", "d3"]] * 3
     first.node.run(["env", "SUDO_USER=alice", "lvsctl", "--socket", first.socket, "block", BAD])
     wait_for(lambda: not any(is_served(each, BAD) for each in members), 20, "all have the block")
     assert listed(second, "blocked", "user director") == [("alice", "d1")] and "user=alice" in second.log()

@@ -10,7 +10,8 @@ using namespace director;
 
 Drivers Daemon::connect_drivers() {
     operator_driver_.on_effect = [this](OperatorEffect& effect) {
-        std::visit(Overloaded{[](EmitChanges&) {}, [](LogWarning&) {}, [this](auto& each) { this->carry_out(each); }},
+        std::visit(Overloaded{[](EmitChanges&) {}, [](LogWarning&) {}, [](ReportArrived&) {},
+                              [this](auto& each) { this->carry_out(each); }},
                    effect);
     };
     flow_driver_.on_effect = [this](FlowEffect& effect) {

@@ -16,6 +16,7 @@
 #include "lvsd/cluster/cluster_status.hpp"
 #include "lvsd/cluster/heartbeat/message.hpp"
 #include "lvsd/cluster/replication/store.hpp"
+#include "lvsd/cluster/report_link.hpp"
 #include "lvsd/proxy/shared_memory.hpp"
 #include "rig.hpp"
 #include "tests/unit/protobuf.hpp"
@@ -77,6 +78,30 @@ cluster::Revision some_revision() {
     return {1, 2, "user", "lb-a", "summary", 3s, false, {4}, {5}};
 }
 
+status::MemberReport some_member_report() {
+    using namespace status;
+    const WallTime time(1s);
+    const Responses responses{1, 2, 3, 4, 5s, 6s};
+    const Load load{1, 2, 3, 4, 5, 6, 7, 8, responses};
+    const ServiceFigures service{.has_clients = true,
+                                 .state = ServiceState::sorry,
+                                 .reason = "reason",
+                                 .since = time,
+                                 .load = load,
+                                 .recent_rates = {1},
+                                 .queues = {{"pool", 1, 2, 3, 4}},
+                                 .routes = {{"route", responses, "failure"}},
+                                 .servers = {{kEnd, load, {{"pool", responses, "outlier", true}}}}};
+    return {.taken = time,
+            .has_clients = true,
+            .alerts = {{"summary", "detail", "command", AlertKind::no_master, true, time, HostFault::forwarding_off,
+                        "web", 1}},
+            .totals = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11},
+            .services = {{"web", service}},
+            .trend = {{"web", {time, time, 1, 2, 0.5, 3, 4, 5, {6}}}},
+            .wanted = {{"w*", SortOrder::name, 1, 2, true}}};
+}
+
 TEST(Stable, MessagesOfTheReplicationLink) {
     using namespace cluster;
     const Versions versions{{{1, 2}}, {{3, 4}}};
@@ -98,7 +123,10 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("checks-ended", ChecksEnded{1, "no"});
     expect_stable<Message>("report", Report{1, 2s, "value"});
     expect_stable("report-drains", DrainReport{{{"web", kEnd, model::Forward::tun, true, 1s}}});
-    static_assert(std::variant_size_v<Message> == 18, "record the new message here");
+    expect_stable<Message>("ask-clients", AskClients{1, "web", "bytes", 2});
+    expect_stable<Message>("clients-listed", ClientsListed{1, {{2, 3, 4, 5, 6, 7, 8, 9}}, false});
+    expect_stable("report-status", StatusReport{some_member_report()});
+    static_assert(std::variant_size_v<Message> == 20, "record the new message here");
     expect_stable("bundle", Bundle{{{"name", "text", true}}, {"*.toml"}});
     expect_same("bundle-hash", blob_of({{{"name", "text", true}}, {"*.toml"}})->hash);
     expect_same("secret", secret_of("key"));

@@ -49,7 +49,7 @@ TEST(StateJson, ReadsAsDocumented) {
         R"("state_dir":""},)"
         R"("cluster":{"name":"","channel":false,"authenticated":false,"directors":[],"ignored":{},)"
         R"("membership":"","membership_reason":"","announces":"","announcing":false,"replicates":false,)"
-        R"("witness":{"configured":false,"reachable":false,"lease":false,"promise":false,"forced":false},"history":[]},)"
+        R"("witness":{"configured":false,"reachable":false,"lease":false,"promise":false,"forced":false},"history":[],"reports":[]},)"
         R"("routers":[{"name":"web","interface":"eth0","vrid":51,"sync_group":"","ranking":[],"instances":[{"family":"ipv4",)"
         R"("state":"initialize","fault":"none","reason":"","explanation":"","since_us":0,"priority":0,"effective_priority":0,)"
         R"("advert_interval_us":0,"master_interval_us":0,"master":null,"addresses":[],"transitions":0,)"

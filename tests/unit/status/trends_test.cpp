@@ -26,9 +26,10 @@ TEST(Trends, APointHasWhatHappenedSinceTheLastOne) {
     trends.record(after_requests(0, 1000));
     trends.record(after_requests(2, 1010));
     trends.record(after_requests(7, 1100));
-    EXPECT_EQ(to_json(trends.of("0")),
-              R"([{"from_us":1000000000000,"to_us":1000007000000,"requests":100,"errors":10,"time_us":250000,)"
-              R"("active_connections":0,"connection_rate":0,"byte_rate":0}])");
+    EXPECT_EQ(
+        to_json(trends.of("0")),
+        R"([{"from_us":1000000000000,"to_us":1000007000000,"requests":100,"errors":10,"time_us":250000,"p50_us":0,"p90_us":0,"p99_us":0,)"
+        R"("active_connections":0,"connection_rate":0,"byte_rate":0}])");
     trends.record(after_requests(12, 50));
     EXPECT_EQ(trends.of("0").at(1).requests, 0U) << "a route was removed";
     trends.record(after_requests(-3600, 60));
@@ -41,7 +42,7 @@ TEST(Trends, AreBoundedInTimeAndInServices) {
     for (int minute = 0; minute < 20; ++minute)
         trends.record(after_requests(60 * minute, static_cast<std::uint64_t>(minute), kServices));
     EXPECT_EQ(trends.of("0").size(), 16U);
-    EXPECT_TRUE(trends.of(std::to_string(kServices - 1)).empty());
+    EXPECT_EQ(trends.last_points().size(), Trends::kServicesMax + 1) << "with the sum";
     EXPECT_EQ(trends.of("").back().requests, kServices);
     trends.record(after_requests(1200, 20));
     EXPECT_TRUE(trends.of("1").empty()) << "it was removed";

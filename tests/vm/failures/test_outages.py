@@ -12,10 +12,10 @@ from contextlib import suppress
 import pytest
 
 from labkit import topology
-from labkit.director import Member
+from labkit.director import Member, make_members
 from labkit.waiting import wait_for
 
-LAB = {"kernels": ["6.1"], "timeout": 1200}
+LAB = {"kernels": ["6.1"], "timeout": 1800}
 
 VIP, VIP6 = "10.77.0.100", "2001:db8:77::100"
 CLIENTS = {VIP: [f"10.77.0.{n}" for n in range(224, 228)], VIP6: [f"2001:db8:77::c:{n}" for n in range(4)]}
@@ -27,30 +27,35 @@ def drop(hook, match):
 
 
 class Site:
-    """One director, whose service has served a client."""
+    """One director or a pair, whose service has served a client. d1 is the master."""
 
-    def __init__(self, make_cluster, forward, via="server", vip=VIP, servers=1):
-        network = (topology.dr if forward == "dr" else topology.nat)(directors=1, servers=servers)
+    def __init__(self, make_cluster, forward, via="server", vip=VIP, servers=1, directors=1):
+        network = (topology.dr if forward == "dr" else topology.nat)(directors=directors, servers=servers)
         self.cluster, self.vip = make_cluster(network), vip
         node, nodes = self.cluster["d1"], [self.cluster[f"s{n}"] for n in range(1, servers + 1)]
         self.servers = [each.serve("web", "0.0.0.0:80" if vip == VIP else "[::]:80") for each in nodes]
-        node.run(["ip", "address", "add", vip, "dev", "eth0", *["nodad", "preferred_lft", "0"] * (vip == VIP6)])
-        if forward == "nat":
-            node.run(["ip", "address", "add", f"{network.gateway}/24", "dev", "eth1"])
         for address in CLIENTS[vip]:
             self.cluster["c1"].run(["ip", "address", "add", address, "dev", "eth0", *["nodad"] * (vip == VIP6)])
 
-        self.director = Member(
-            node,
-            f"""global.reconcile_interval = "1s"
+        config = f"""global.reconcile_interval = "1s"
 [virtual_service.web]
 address = "{vip if vip == VIP else f"[{vip}]"}:80"
 forward = "{forward}"
 scheduler = "rr"
 servers = {[each.address(4 if vip == VIP else 6) for each in nodes]}
 check = {{ kind = "tcp", via = "{via}" }}
-""",
-        ).start()
+"""
+        gateways = [f"{network.gateway}/24 dev eth1"] if forward == "nat" else []
+        if directors == 1:
+            node.run(["ip", "address", "add", vip, "dev", "eth0", *["nodad", "preferred_lft", "0"] * (vip == VIP6)])
+            for gateway in gateways:
+                node.run(["ip", "address", "add", *gateway.split()])
+            self.members = [Member(node, config).start()]
+        else:
+            router = f'[virtual_router.main]\ninterface = "eth0"\nvrid = 51\naddresses = {[vip, *gateways]}\n'
+            self.members = make_members(self.cluster.with_role(topology.DIRECTOR), config + router + 'preferred = "d1"')
+
+        self.director = self.members[0]
         wait_for(lambda: self.served() == len(CLIENTS[vip]), 60, "it serves")
         wait_for(lambda: self.verdict() == ("up", []), 60, "it is healthy")
 
@@ -105,6 +110,24 @@ def test_an_outage_is_urgent(make_cluster, name):
     wait_for(lambda: site.served() == 0 and site.verdict() == verdict, 60, f"the service is {verdict}")
     findings = site.doctor()
     assert re.match(f"Urgent: .*{cause}", findings), findings
+
+
+@pytest.mark.parametrize("name", PAGING)
+def test_both_directors_name_an_outage_alike(make_cluster, name):
+    settings, node, command, _, _ = PAGING[name]
+    site = Site(make_cluster, *settings, directors=2)
+    site.cluster[node].run(["sh", "-c", command])
+
+    def have_one_first_line() -> bool:
+        site.served()
+        first, second = (each.lvsctl("doctor", check=False).stdout.splitlines()[0] for each in site.members)
+        assert first.startswith("Urgent: ") and first == second, (first, second)
+        print(first)
+        return True
+
+    wait_for(have_one_first_line, 90, "both directors name the outage")
+    outages = [each for each in site.director.status()["daemon"]["alerts"] if each["urgent"] and not each["secondary"]]
+    assert len(outages) == 1, outages
 
 
 def test_a_server_that_refuses_only_the_clients_is_taken_out_until_it_is_mended(make_cluster):

@@ -38,8 +38,8 @@ void BusServer::update(std::shared_ptr<const status::Snapshot> snapshot) {
     impl_->listener.notify(changes);
 }
 
-void BusServer::show_trends(const status::Trends& trends) {
-    impl_->published.trends = &trends;
+void BusServer::show_trends(const status::ClusterView& view) {
+    impl_->published.trends = &view;
 }
 
 void BusServer::show_events(const events::Stream& stream) {

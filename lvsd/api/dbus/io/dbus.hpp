@@ -33,9 +33,9 @@
 #include "lvsd/api/dbus/command.hpp"
 #include "lvsd/base/base.hpp"
 #include "lvsd/base/io/asio.hpp"
+#include "lvsd/status/cluster_view.hpp"
 #include "lvsd/status/events.hpp"
 #include "lvsd/status/status.hpp"
-#include "lvsd/status/trends.hpp"
 
 namespace lvs::dbus {
 
@@ -64,7 +64,7 @@ public:
     void update(std::shared_ptr<const status::Snapshot> snapshot);
 
     // Sets the source of Manager.Trend(). It must outlive this object.
-    void show_trends(const status::Trends& trends);
+    void show_trends(const status::ClusterView& view);
 
     // Sets the event stream for Manager.ReadEvents() and the signal Event. The stream must outlive this object.
     void show_events(const events::Stream& stream);

@@ -118,7 +118,7 @@ int trend(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char* service = nullptr;
     if (const int r = sd_bus_message_read(m, "s", &service); r < 0) return r;
     const auto* trends = link_of(m).published().trends;
-    return send_json(link_of(m), m, {status::to_json(trends != nullptr ? trends->of(service) : status::Trend())});
+    return send_json(link_of(m), m, {status::to_json(trends != nullptr ? trends->trend(service) : status::Trend())});
 }
 
 int subscribe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {

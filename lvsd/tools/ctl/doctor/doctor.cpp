@@ -7,6 +7,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include <boost/json/serialize.hpp>
@@ -17,15 +18,6 @@ namespace lvs::ctl {
 namespace {
 
 using namespace status;
-
-// The failures that clients have now come first, then those that they would have after a failover or a restart.
-int rank_of(const Finding& finding) {
-    constexpr std::array kLater{AlertKind::no_standby, AlertKind::config_invalid, AlertKind::config_fork,
-                                AlertKind::config_behind};
-    if (!finding.is_urgent) return 2;
-    if (finding.kind == AlertKind::no_certificate) return -1;  // it is the cause of a failed self-check
-    return std::ranges::count(kLater, finding.kind) != 0 ? 1 : 0;
-}
 
 bool answers_directly(const Server& server) {
     return server.forward == "dr" || server.forward == "tun";
@@ -49,12 +41,11 @@ public:
                 fmt::format("{}; {}", facts_.host.start, facts_.host.log));
             out_.back().is_urgent = true;
             if (!facts_.file.errors.empty()) out_.front().is_urgent = true;
-            std::ranges::stable_sort(out_, {}, rank_of);
+            std::ranges::stable_partition(out_, &Finding::is_urgent);
             return std::move(out_);
         }
 
-        for (const auto& alert : facts_.now->daemon.alerts)
-            if (!is_reported(alert)) out_.push_back(alert);
+        add_alerts();
         for (const auto& router : facts_.now->routers)
             for (const auto& instance : router.instances) {
                 const auto name = fmt::format("virtual router {} ({})", router.name, to_string(instance.family));
@@ -62,8 +53,6 @@ public:
                 check_adverts_arrive(router, instance, name);
             }
         check_conflicts();
-
-        std::ranges::stable_sort(out_, {}, rank_of);
         return std::move(out_);
     }
 
@@ -72,14 +61,37 @@ private:
         out_.push_back({std::move(summary), std::move(detail), std::move(command)});
     }
 
-    // The last finding stands for the first such alert, if there is one.
-    void take_rank(const std::function<bool(const Alert&)>& is_explained) {
+    // The urgent alerts keep their order, and each comes after the findings in the file that explain it.
+    void add_alerts() {
         const auto& alerts = facts_.now->daemon.alerts;
-        const auto found = std::ranges::find_if(alerts, is_explained);
-        if (found == alerts.end()) return;
-        out_.back().kind = found->kind;
-        out_.back().is_urgent = found->is_urgent;
+        auto unplaced = std::exchange(out_, {});
+        std::vector<Finding> warnings;
+
+        for (std::size_t position = 0; position < alerts.size(); ++position) {
+            const auto& alert = alerts[position];
+            for (const auto& [finding, explained] : std::views::zip(unplaced, explained_)) {
+                finding.is_urgent |= explained == position && alert.is_urgent;
+                if (explained == position && alert.is_urgent) out_.push_back(finding);
+            }
+            if (!is_reported(alert)) (alert.is_urgent || alert.is_secondary ? out_ : warnings).push_back(alert);
+        }
+
+        std::erase_if(unplaced, [](const Finding& finding) { return finding.is_urgent; });
+        out_.append_range(unplaced);
+        out_.append_range(warnings);
     }
+
+    // Notes the first of this director's alerts that the last finding in the file explains.
+    void note_explained(const std::function<bool(const Alert&)>& is_explained) {
+        if (!facts_.now) return;
+
+        const auto& alerts = facts_.now->daemon.alerts;
+        const auto found =
+            std::ranges::find_if(alerts, [&](const Alert& alert) { return is_own(alert) && is_explained(alert); });
+        explained_.push_back(static_cast<std::size_t>(found - alerts.begin()));
+    }
+
+    [[nodiscard]] bool is_own(const Alert& alert) const { return alert.is_on(facts_.now->cluster.name); }
 
     // Whether `lvsd --check` has found this fault. Its warning is more precise than our own finding.
     [[nodiscard]] bool is_warned(HostFault fault) const {
@@ -96,17 +108,18 @@ private:
                             file.errors.size() == 1 ? "" : "s"),
                 fmt::format("{}: {}", file.errors.front().place, file.errors.front().message),
                 fmt::format("lvsd --check --config {}", file.path));
-            if (facts_.now) take_rank([](const Alert& alert) { return alert.kind == AlertKind::config_invalid; });
+            note_explained([](const Alert& alert) { return alert.kind == AlertKind::config_invalid; });
         }
 
         for (const auto& warning : file.warnings) {
             add(warning.message, warning.place,
                 warning.command.empty() ? fmt::format("edit {}, then: lvsctl apply", file.path) : warning.command);
-            if (facts_.now) take_rank([&warning](const Alert& alert) { return explains(warning, alert); });
+            note_explained([&warning](const Alert& alert) { return explains(warning, alert); });
         }
     }
 
     [[nodiscard]] bool is_reported(const Alert& alert) const {
+        if (!is_own(alert)) return false;
         if (alert.kind == AlertKind::config_invalid) return !facts_.file.errors.empty();
         return is_warned(alert.possible_cause);
     }
@@ -192,6 +205,7 @@ private:
 
     const Facts& facts_;
     std::vector<Finding> out_;
+    std::vector<std::size_t> explained_;  // for each finding in the file: the position of its alert, or the end
 };
 
 }  // namespace
@@ -200,20 +214,24 @@ std::vector<Finding> diagnose(const Facts& facts) {
     return Doctor(facts).run();
 }
 
-std::string findings_text(const std::vector<Finding>& findings, const View& view) {
+std::string findings_text(const std::vector<Finding>& findings, const Facts& facts, const View& view) {
     if (findings.empty()) return "No finding: this director is healthy.\n";
 
+    // A finding in the file is more precise than its alert. But the members of a cluster must say the same.
+    const bool is_shared = facts.now && facts.now->cluster.reports.size() > 1 && !facts.now->daemon.alerts.empty();
+    const auto& headline = is_shared ? facts.now->daemon.alerts.front() : findings.front();
+
     Lines lines;
-    if (const auto& worst = findings.front(); worst.is_urgent) {  // on one line, for a pager or a chat
-        wrap(lines, {worst.summary + (worst.detail.empty() ? "" : ": ") + worst.detail, Style::bad}, kAnyWidth,
-             "Urgent: ");
+    if (headline.is_urgent) {  // on one line, for a pager or a chat
+        wrap(lines, {alert_text(headline), Style::bad}, kAnyWidth, "Urgent: ");
         lines.emplace_back();
     }
 
     for (std::size_t i = 0; i < findings.size(); ++i) {
         const auto& finding = findings[i];
         if (i != 0) lines.emplace_back();
-        wrap(lines, {finding.summary, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
+        const auto title = (finding.is_secondary ? "also " : "") + alert_title(finding);
+        wrap(lines, {title, Style::bold}, view.width, fmt::format("{}. ", i + 1), 3);
         if (finding.since != WallTime{})
             wrap(lines, {short_span(view.now - finding.since) + " ago"}, view.width, "   when:     ", 13);
         wrap(lines, {finding.detail}, view.width, "   evidence: ", 13);
@@ -257,8 +275,9 @@ std::string notes_text(const Snapshot& snapshot, const View& view) {
 std::string findings_json(const std::vector<Finding>& findings) {
     boost::json::array out;
     for (const auto& each : findings)
-        out.push_back(boost::json::object{
-            {"summary", to_utf8(each.summary)}, {"detail", to_utf8(each.detail)}, {"command", to_utf8(each.command)}});
+        out.push_back(boost::json::object{{"summary", to_utf8(alert_title(each))},
+                                          {"detail", to_utf8(each.detail)},
+                                          {"command", to_utf8(each.command)}});
     return boost::json::serialize(out) + '\n';
 }
 

@@ -42,7 +42,7 @@ struct Facts {
 
 // Returns the findings as a numbered list with evidence and command. An urgent first one also gets a headline. Without
 // findings, the text says that this director is healthy.
-[[nodiscard]] std::string findings_text(const std::vector<Finding>& findings, const View& view);
+[[nodiscard]] std::string findings_text(const std::vector<Finding>& findings, const Facts& facts, const View& view);
 
 // Names the services whose responses pass neither this director nor a check. Empty: there is none.
 [[nodiscard]] std::string untested_text(const status::Snapshot& snapshot, const View& view);

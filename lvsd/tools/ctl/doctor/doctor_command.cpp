@@ -72,7 +72,7 @@ public:
 
         const auto findings = diagnose(facts);
         if (::geteuid() != 0) fmt::print(stderr, "lvsctl: only root can read the firewall, so it was not checked\n");
-        auto text = findings_text(findings, view_of_terminal());
+        auto text = findings_text(findings, facts, view_of_terminal());
         if (facts.now) text += notes_text(*facts.now, view_of_terminal());
         if (facts.now) text += untested_text(*facts.now, view_of_terminal());
         const int printed = context.json ? report_json(findings_json(findings)) : print_paged(text, context.use_pager);
@@ -113,8 +113,8 @@ private:
 };
 
 constexpr std::array kDoctor{
-    CommandRow{"doctor", "find what is wrong with this director, and the command that fixes it", "lvsctl doctor",
-               make_command<DoctorCommand>},
+    CommandRow{"doctor", "find what is wrong with the cluster and this machine, and the command that fixes it",
+               "lvsctl doctor", make_command<DoctorCommand>},
 };
 
 }  // namespace

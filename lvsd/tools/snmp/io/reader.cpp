@@ -47,9 +47,8 @@ std::map<IpAddress, std::string> read_interfaces() {
 }
 
 bool is_incomplete(const status::Snapshot& status) {
-    return std::ranges::any_of(status.daemon.alerts, [](const status::Alert& alert) {
-        return alert.kind == status::AlertKind::starting || alert.kind == status::AlertKind::takeover_pending;
-    });
+    return status.has_own_alert(status::AlertKind::starting) ||
+           status.has_own_alert(status::AlertKind::takeover_pending);
 }
 
 class Reader {

@@ -67,7 +67,7 @@ TEST(Untested, NamesDirectRoutingWithoutACheckThroughTheService) {
 
 TEST_F(Doctors, FindNothingWhereAllIsWell) {
     EXPECT_THAT(found(), IsEmpty());
-    EXPECT_EQ(findings_text({}, {}), "No finding: this director is healthy.\n");
+    EXPECT_EQ(findings_text({}, {}, {}), "No finding: this director is healthy.\n");
     EXPECT_EQ(findings_json({}), "[]\n");
 }
 
@@ -156,7 +156,7 @@ TEST_F(Doctors, WithoutLvsdStillLookAtTheFile) {
 TEST_F(Doctors, NothingSteersTheTerminal) {
     server().state = status::ServerState::down;
     server().reason = "\x1b]0;owned\x07";
-    EXPECT_EQ(findings_text(findings(), {}).find('\x1b'), std::string::npos);
+    EXPECT_EQ(findings_text(findings(), {}, {}).find('\x1b'), std::string::npos);
 }
 
 }  // namespace

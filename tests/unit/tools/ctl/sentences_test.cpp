@@ -69,6 +69,7 @@ TEST(Sentences, CanBeReplacedByTheirHashes) {
         }
     // The JSON lacks the fact behind this one.
     seen.insert(status::AlertKind::two_primaries);
+    seen.insert(status::AlertKind::peer);  // only the view of the cluster has it
     for (const auto& kind : status::kAlertKinds)
         EXPECT_TRUE(seen.contains(kind.value)) << "no generated state has the alert " << kind.text;
 }

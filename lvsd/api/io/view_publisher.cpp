@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/api/io/view_publisher.hpp"
+
+#include "lvsd/base/io/clock.hpp"
+#include "lvsd/director/io/wall_time.hpp"
+
+namespace lvs::director {
+namespace {
+
+// Any local user can read the status. These bound the work that this causes on the other directors.
+constexpr Duration kBetweenReports = std::chrono::milliseconds(100);
+constexpr std::size_t kMaxWanted = 4;
+
+}  // namespace
+
+void ViewPublisher::on_snapshot(StatusPublisher::Snapshot own) {
+    own_ = std::move(own);
+    view_.record(*own_);
+    show();
+
+    if (own_->cluster.replicates && !timer_.is_pending())
+        timer_.start(next_report_ - monotonic_now(), [this] { send(); });
+}
+
+void ViewPublisher::on_reader(const status::Selection& wanted) {
+    if (wanted_.size() < kMaxWanted && !std::ranges::contains(wanted_, wanted)) wanted_.push_back(wanted);
+}
+
+void ViewPublisher::on_report(ReportArrived arrived) {
+    status::adapt(arrived.report, status::WallTime(Duration(wall_clock_ns_of(arrived.made))));
+    const auto wanted = arrived.report.wanted;
+    view_.receive(arrived.member, std::move(arrived.report));
+
+    if (wanted.empty() && own_) show();
+    for (const auto& selection : wanted)
+        callbacks_.refresh(selection);
+}
+
+void ViewPublisher::show() {
+    shown_ = std::make_shared<const status::Snapshot>(view_.merge(*own_));
+    callbacks_.show(shown_);
+}
+
+void ViewPublisher::send() {
+    next_report_ = monotonic_now() + kBetweenReports;
+    auto report = view_.report(*own_, std::exchange(wanted_, {}));
+    report.taken = wall_now();  // the members compare it with their clocks
+    callbacks_.send(std::move(report));
+}
+
+}  // namespace lvs::director

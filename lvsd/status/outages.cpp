@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+#include "lvsd/status/outages.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <set>
+
+#include "lvsd/status/alert_list.hpp"
+
+namespace lvs::status {
+namespace {
+
+// Directors see one fault of a service with other details, such as the time of a check. Then the first director's count.
+bool is_same_alert(const Alert& one, const Alert& other) {
+    if (one.service.empty() && one.detail != other.detail) return false;
+    return one.kind == other.kind && one.service == other.service && one.summary == other.summary;
+}
+
+void add_alerts_of(std::vector<Alert>& alerts, const DirectorReport& report) {
+    for (const auto& alert : report.alerts) {
+        const auto is_its_twin = [&](const Alert& each) {
+            return is_same_alert(each, alert) && each.directors.back() != report.director;
+        };
+        auto twin = std::ranges::find_if(alerts, is_its_twin);
+        if (twin == alerts.end()) twin = alerts.insert(twin, alert);
+        twin->directors.push_back(report.director);
+    }
+}
+
+// `cause` comes before `alert` in the list.
+bool explains(const Alert& cause, const Alert& alert) {
+    if (!cause.is_urgent) return false;
+    if (!cause.service.empty() && cause.service == alert.service) return true;
+    if (impact_of(alert) == Impact::standby) return impact_of(cause) <= Impact::standby;
+    if (!std::ranges::includes(cause.directors, alert.directors)) return false;
+
+    if (impact_of(cause) == Impact::resource) return impact_of(alert) == Impact::director;
+    const bool is_about_clients = impact_of(alert) <= Impact::clients || alert.kind == AlertKind::server_down;
+    return impact_of(cause) == Impact::director && is_about_clients;
+}
+
+std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
+    std::vector<std::vector<Alert>> outages;
+    for (auto& alert : alerts) {
+        const auto is_its_outage = [&alert](const auto& outage) { return explains(outage.front(), alert); };
+        const auto outage = std::ranges::find_if(outages, is_its_outage);
+        alert.is_secondary = outage != outages.end();
+        (alert.is_secondary ? *outage : outages.emplace_back()).push_back(std::move(alert));
+    }
+    return outages | std::views::join | std::ranges::to<std::vector>();
+}
+
+}  // namespace
+
+std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, bool has_other_master) {
+    std::vector<Alert> alerts;
+    std::vector<std::string> reporting;
+    std::set<std::string> masters;
+    for (const auto& report : reports) {
+        if (report.is_old) continue;
+
+        add_alerts_of(alerts, report);
+        reporting.push_back(report.director);
+        if (report.has_clients) masters.insert(report.director);
+    }
+
+    // The fault of a backup harms nobody while a master serves.
+    const bool has_no_master = masters.empty() && !has_other_master;
+    const auto is_master = [&masters](const std::string& director) { return masters.contains(director); };
+    for (auto& alert : alerts)
+        alert.affects_clients =
+            impact_of(alert) <= Impact::clients && (has_no_master || std::ranges::any_of(alert.directors, is_master));
+
+    const auto rank = [](const Alert& alert) { return std::pair(!alert.affects_clients, impact_of(alert)); };
+    std::ranges::stable_sort(alerts, {}, rank);
+    alerts = grouped_by_outage(std::move(alerts));
+
+    for (auto& alert : alerts)
+        if (alert.directors == reporting) alert.directors.clear();
+    return alerts;
+}
+
+}  // namespace lvs::status
