@@ -14,12 +14,12 @@ from .waiting import NotInTime, wait_for
 RULES = ROOT / "etc/prometheus/lvsd.rules.yml"
 LISTEN = "127.0.0.1:9107"
 SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
-MINUTES = 70  # longer than the longest `for` of a rule
+MINUTES = 20  # longer than the longest `for` of a rule
 
 
-def assert_healthy(directors: dict, expected_rules: tuple = ()) -> None:
+def assert_healthy(directors: dict) -> None:
     """`directors`: for each node a pair of its configuration file and a function that runs lvsctl there with the given
-    words. A configuration without [metrics] gets them. `expected_rules`: alerts that the test has caused on purpose."""
+    words. A configuration without [metrics] gets them."""
     for config, lvsctl in directors.values():
         if "[metrics]" not in config.read_text():
             config.write_text(f'{config.read_text()}\n[metrics]\nlisten = "{LISTEN}"\n')
@@ -27,12 +27,11 @@ def assert_healthy(directors: dict, expected_rules: tuple = ()) -> None:
     for node, (_, lvsctl) in directors.items():
         _wait_until_empty(f"lvsctl status on {node.name}", lambda: _alerts(lvsctl))
         _wait_until_empty(f"lvsctl doctor on {node.name}", lambda: json.loads(lvsctl("doctor", "--json").stdout))
-    # A gauge such as the lag of the checks shows a pause of the machine for a second. The rules would see it for an hour.
+    # A gauge such as the lag of the checks shows a pause of the machine for a second. The rules would see it all the time.
     _wait_until_empty(
         "Prometheus",
         lambda: _rule_errors(
-            {node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors},
-            expected_rules,
+            {node.name: node.run(["curl", "-sSf", f"http://{LISTEN}/metrics"]).stdout for node in directors}
         ),
     )
 
@@ -63,12 +62,7 @@ def _wait_until_empty(what: str, ask, seconds: float = 30) -> None:
         raise AssertionError(f"{what} reports: {json.dumps(answers[-1], indent=1)}") from None
 
 
-def assert_rules(metrics: dict[str, str], expected: tuple = ()) -> None:
-    errors = _rule_errors(metrics, expected)
-    assert not errors, "\n".join(errors)
-
-
-def _rule_errors(metrics: dict[str, str], expected: tuple) -> list[str]:
+def _rule_errors(metrics: dict[str, str]) -> list[str]:
     """Lets Prometheus evaluate the shipped rules as if each director went on giving these metrics, by its name."""
     used = set(re.findall(r"lvsd_\w+", RULES.read_text()))
     series = [
@@ -81,7 +75,7 @@ def _rule_errors(metrics: dict[str, str], expected: tuple) -> list[str]:
     fired = {
         "expr": f'group by (alertname) (count_over_time(ALERTS{{alertstate="firing"}}[{MINUTES}m]))',
         "eval_time": f"{MINUTES}m",
-        "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in expected],
+        "exp_samples": [],
     }
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "alerts.yml")

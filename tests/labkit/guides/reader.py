@@ -104,13 +104,12 @@ class Reader:
             else:
                 take(step, partial(self.type, step.node, f"exec 2>&1\n{step.text}", check=False))
 
-    def assert_healthy(self, expected_rules: tuple = ()) -> None:
+    def assert_healthy(self) -> None:
         assert_healthy(
             {
                 node: (self.at(node.name, CONFIG), partial(self.lvsctl, node.name))
                 for node in self.cluster.with_role(DIRECTOR)
-            },
-            expected_rules,
+            }
         )
 
     def at(self, name: str, path: str) -> Path:

@@ -2,108 +2,91 @@
 """The alert rules on series made up for them: when they fire and when they do not."""
 
 import json
-import re
 import subprocess
 
-from labkit.paths import ROOT
+from labkit.health import RULES
 
-RULES = ROOT / "etc/prometheus/lvsd.rules.yml"
 DEADLINE = 60
 
 
-def masters(cluster, first, second):
-    """One pair with a router called "web", as in every guide."""
-    labels = f'job="lvsd", cluster="{cluster}", router="web", family="ipv4"'
+def series(metric: str, first=None, second=None, cluster: str = "east", **labels) -> list[dict]:
+    """The values of both directors of a pair. None: that director has no such series. A text is a series of promtool."""
+    named = "".join(f', {name}="{value}"' for name, value in labels.items())
     return [
-        {"series": f'lvsd_vrrp_master{{{labels}, instance="{cluster}{number}"}}', "values": f"{value}x10"}
-        for number, value in ((1, first), (2, second))
+        {
+            "series": f'{metric}{{job="lvsd", cluster="{cluster}", instance="{cluster}{number}"{named}}}',
+            "values": value if isinstance(value, str) else f"{value}x40",
+        }
+        for number, value in enumerate((first, second), 1)
+        if value is not None
     ]
 
 
-def peers(cluster, **metrics):
-    """One director that has heard another one."""
-    labels = f'job="lvsd", cluster="{cluster}", instance="{cluster}1", peer="lb-b"'
-    return [{"series": f"lvsd_peer_{name}{{{labels}}}", "values": f"{value}x10"} for name, value in metrics.items()]
-
-
-def check_alerts(tmp_path, series, expected):
-    """expected: alert -> the clusters it names after five minutes."""
-    described = {
-        "rule_files": [str(RULES)],
-        "evaluation_interval": "1m",
-        "tests": [
-            {
-                "interval": "1m",
-                "input_series": series,
-                "promql_expr_test": [
-                    {
-                        "expr": f'count by (alertname, cluster) (ALERTS{{alertstate="firing", alertname="{alert}"}})',
-                        "eval_time": "5m",
-                        "exp_samples": [
-                            {"labels": f'{{alertname="{alert}", cluster="{cluster}"}}', "value": 1}
-                            for cluster in clusters
-                        ],
-                    }
-                    for alert, clusters in expected.items()
-                ],
-            }
-        ],
-    }
+def run_promtool(tmp_path, given: list[dict], **tests) -> None:
+    described = {"rule_files": [str(RULES)], "tests": [{"interval": "30s", "input_series": given, **tests}]}
     file = tmp_path / "alerts.yml"
     file.write_text(json.dumps(described))  # JSON is YAML
     done = subprocess.run(["promtool", "test", "rules", file], capture_output=True, text=True, timeout=DEADLINE)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def assert_firing(tmp_path, given: list[dict], *expected: tuple[str, str]) -> None:
+    """`expected`: the name and the cluster of each alert that fires after a quarter of an hour."""
+    samples = [{"labels": f'{{alertname="{name}", cluster="{cluster}"}}', "value": 1} for name, cluster in expected]
+    question = 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
+    run_promtool(tmp_path, given, promql_expr_test=[{"expr": question, "eval_time": "15m", "exp_samples": samples}])
+
+
+def masters(first, second, cluster: str = "east") -> list[dict]:
+    return series("lvsd_vrrp_master", first, second, cluster, router="web", family="ipv4")
+
+
+def errors(per_minute: int) -> list[dict]:
+    """The service has 1,000 requests in each minute."""
+    counters = series("lvsd_service_requests_total", "0+500x40", 0, service="shop")
+    return counters + series("lvsd_service_errors_total", f"0+{per_minute / 2}x40", 0, service="shop")
+
+
 def test_pairs_whose_routers_have_one_name_are_told_apart(tmp_path):
-    healthy = masters("east", 1, 0) + masters("west", 0, 1)
-    check_alerts(tmp_path, healthy, {"LvsdTwoMasters": [], "LvsdNoMaster": []})
-    check_alerts(
-        tmp_path, masters("east", 0, 0) + masters("west", 0, 1), {"LvsdTwoMasters": [], "LvsdNoMaster": ["east"]}
-    )
-    check_alerts(
-        tmp_path, masters("east", 1, 0) + masters("west", 1, 1), {"LvsdTwoMasters": ["west"], "LvsdNoMaster": []}
-    )
+    assert_firing(tmp_path, masters(1, 0) + masters(0, 1, "west"))
+    assert_firing(tmp_path, masters(0, 0) + masters(0, 1, "west"), ("LvsdNotOneMaster", "east"))
+    assert_firing(tmp_path, masters(1, 0) + masters(1, 1, "west"), ("LvsdNotOneMaster", "west"))
 
 
-def test_what_a_director_says_about_the_other_one_is_an_alert(tmp_path):
-    names = ("LvsdPeerGone", "LvsdPeerNotReady", "LvsdTwoMastersSeen")
-    healthy = peers("east", up=1, ready=1, contested_routers=0)
-    check_alerts(tmp_path, healthy, dict.fromkeys(names, []))
-    labels = 'job="lvsd", cluster="west", instance="west1", peer="lb-b", state="gone"'
-    gone = [{"series": f"lvsd_peer_state{{{labels}}}", "values": "1x10"}] + peers(
-        "west", up=0, ready=0, contested_routers=0
-    )
-    check_alerts(tmp_path, healthy + gone, dict.fromkeys(names, []) | {"LvsdPeerGone": ["west"]})
-    both = peers("west", up=1, ready=0, contested_routers=1)
-    check_alerts(
-        tmp_path, healthy + both, {"LvsdPeerGone": [], "LvsdPeerNotReady": ["west"], "LvsdTwoMastersSeen": ["west"]}
-    )
+def test_an_outage_is_one_alert_whatever_follows_from_it(tmp_path):
+    outage = series("lvsd_outage", 1, 1, kind="route-failing", service="shop", harm="now")
+    consequences = masters(0, 0) + errors(1000) + series("lvsd_alert", 1, 1, kind="server-down", urgent="no")
+    assert_firing(tmp_path, outage + consequences + series("up", 1, 0), ("LvsdOutage", "east"))
 
 
-def test_every_urgent_kind_fires_a_rule(tmp_path):
-    kinds = re.findall(r'"([a-z-]+)",\s+Severity::urgent', (ROOT / "lvsd/status/alert_kinds.hpp").read_text())
-    own = {
-        "LvsdNoLease": ["no-lease"],
-        "LvsdTwoPrimaries": ["two-primaries"],
-        "LvsdAddressUnassigned": ["address-unassigned"],
-        "LvsdClientsFail": ["no-answers", "source-port-exhausted", "source-blocked"],
+def test_an_outage_names_its_service_and_its_kind(tmp_path):
+    labels = {"job": "lvsd", "cluster": "east", "service": "shop", "severity": "critical"}
+    texts = {
+        "summary": "Clients of shop fail: route-failing",
+        "description": "Run lvsctl doctor on any director. Its first line names the cause.",
     }
-    assert "route-failing" in kinds
-    series = [
-        {"series": f'lvsd_alert{{cluster="{kind}", kind="{kind}", urgent="yes"}}', "values": "1x10"} for kind in kinds
-    ]
-    check_alerts(tmp_path, series, own | {"LvsdUrgent": sorted(set(kinds).difference(*own.values()))})
+    expected = {"alertname": "LvsdOutage", "exp_alerts": [{"exp_labels": labels, "exp_annotations": texts}]}
+    outage = series("lvsd_outage", 1, 1, kind="route-failing", service="shop", harm="now")
+    run_promtool(tmp_path, outage, alert_rule_test=[{"eval_time": "5m", **expected}])
 
 
-def test_the_alerts_of_the_witness(tmp_path):
-    series = [
-        {"series": f'lvsd_alert{{job="lvsd", cluster="{cluster}", kind="{kind}"}}', "values": f"{value}x10"}
-        for cluster, kind, value in (
-            ("east", "witness", 1),
-            ("east", "no-lease", 0),
-            ("west", "witness", 0),
-            ("west", "no-lease", 1),
-        )
-    ]
-    check_alerts(tmp_path, series, {"LvsdWitness": ["east"], "LvsdNoLease": ["west"]})
+def test_a_risk_pages_only_while_no_client_fails(tmp_path):
+    risk = series("lvsd_outage", 1, kind="no-standby", harm="later")
+    assert_firing(tmp_path, risk + masters(1, 1), ("LvsdAtRisk", "east"))
+    outage = series("lvsd_outage", None, 1, kind="service-down", service="shop", harm="now")
+    assert_firing(tmp_path, risk + outage, ("LvsdOutage", "east"))
+
+
+def test_a_warning_is_one_alert_for_the_cluster(tmp_path):
+    assert_firing(tmp_path, series("lvsd_alert", 1, 1, kind="witness", urgent="no"), ("LvsdWarning", "east"))
+
+
+def test_only_the_loss_of_all_metrics_is_critical(tmp_path):
+    assert_firing(tmp_path, series("up", 1, 1))
+    assert_firing(tmp_path, series("up", 1, 0), ("LvsdDirectorUnreachable", "east"))
+    assert_firing(tmp_path, series("up", 0, 0), ("LvsdUnreachable", "east"))
+
+
+def test_a_small_share_of_errors_is_a_warning(tmp_path):
+    assert_firing(tmp_path, errors(40))
+    assert_firing(tmp_path, errors(60), ("LvsdErrorShare", "east"))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""From the outage inwards: however a site breaks, Prometheus pages within two minutes, and the first line of `lvsctl doctor`
-names the cause. Planned work pages nobody. Each story has a site of its own, and all run at the same time."""
+"""From the outage inwards: however a site breaks, Prometheus pages once within two minutes, and the first line of
+`lvsctl doctor` names the cause on both directors. Planned work pages nobody. Each story has a site of its own, and all run at the same time."""
 
 import itertools
 import json
@@ -32,10 +32,12 @@ check = {{ kind = "redis", role = "primary", {SLOWLY} }}
 REPLICA = b"*5\r\n$5\r\nslave\r\n$1\r\nx\r\n:1\r\n$9\r\nconnected\r\n:0\r\n"
 
 
-def outage(cause, service="site", has_event=True):
-    """`cause`: a pattern for the first line of doctor. `service` must not be up; None: the directors fail as a whole."""
+def outage(cause, service="site", has_event=True, cause_on_d2=None):
+    """`cause`: a pattern for the first line of doctor. `service` must not be up; None: the directors fail as a whole.
+    `cause_on_d2`: only for directors that cannot know the same."""
     return lambda story: OUTAGES.setdefault(
-        story.__name__, SimpleNamespace(story=story, cause=cause, service=service, has_event=has_event)
+        story.__name__,
+        SimpleNamespace(story=story, cause=cause, service=service, has_event=has_event, cause_on_d2=cause_on_d2),
     )
 
 
@@ -177,7 +179,7 @@ def the_certificate_expires(site):
     )
 
 
-@outage("held|hold", None)
+@outage("main .* has no master: every director is held", None)
 def both_directors_are_held(site):
     site.d2.lvsctl("hold")
     site.d1.lvsctl("hold")
@@ -200,7 +202,7 @@ def the_switch_fails(site):
     site.cluster.unplug("d2")
 
 
-@outage("director d2 is gone", None)
+@outage("director d2 is gone", None, cause_on_d2="service site has no server")
 def the_directors_lose_each_other(site):
     site.cluster.isolate("d2")
 
@@ -259,6 +261,17 @@ def play(site, story):
     site.served, site.finished = 0, time.monotonic()
 
 
+def diagnosis(member) -> str:
+    return member.lvsctl("doctor", "--config", member.config, check=False).stdout
+
+
+def has_one_first_line(site) -> bool:
+    """A detail, such as a count, can change between two calls."""
+    first, second = (diagnosis(member).splitlines()[0].replace(member.node.name + "/", "") for member in site.members)
+    assert first == second
+    return True
+
+
 def alert_events(site, member):
     events = map(json.loads, member.lvsctl("events", "--event", "alert", "--json").stdout.splitlines())
     return [each["message"] for each in events if each["to"] == "firing" and each["time_us"] > site.began_us]
@@ -297,13 +310,20 @@ def night(request):
 def test_an_outage_reaches_a_person(night, name):
     night.plays[name].result()
     site, expected = night.sites[name], OUTAGES[name]
-    findings = site.d1.lvsctl("doctor", "--config", site.d1.config, check=False).stdout
+    findings = diagnosis(site.d1)
     seconds, rule = night.paged.get(name, (float("inf"), None))
     print(f"{name}: {rule} after {seconds:.0f} s; {findings.splitlines()[0]}")
     assert seconds <= LIMIT
     assert re.match(f"Urgent: .*({expected.cause})", findings), findings
-    if expected.service:
-        assert {each["name"]: each["state"] for each in site.d1.status()["services"]}[expected.service] != "up"
+    if expected.cause_on_d2:
+        assert re.match(f"Urgent: {expected.cause_on_d2}", diagnosis(site.d2))
+    else:
+        wait_for(lambda: has_one_first_line(site), 30, "both directors say the same")
+
+    critical = f'last_over_time(ALERTS{{alertstate="firing",severity="critical",cluster="{name}"}}[1h])'
+    assert len(night.prometheus.query(critical)) == 1, night.prometheus.query(critical)
+    for member in site.members if expected.service else ():
+        assert {each["name"]: each["state"] for each in member.status()["services"]}[expected.service] != "up"
     if expected.has_event:
         assert alert_events(site, site.d1)
 

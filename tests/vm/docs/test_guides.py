@@ -55,4 +55,4 @@ def test_operations_and_troubleshooting(make_cluster):
     assert "weight = 3" in reader.at("d2", CONFIG).read_text() and reader.lvsctl("d2", "plan").returncode == 0
     reader.assert_healthy()
     reader.follow(text_of("troubleshooting"))
-    reader.assert_healthy(("LvsdDrift",))  # the last step deletes a service behind lvsd's back
+    reader.assert_healthy()
