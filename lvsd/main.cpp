@@ -138,6 +138,8 @@ CLI::App& declare_run(CLI::App& cli, Arguments& arguments) {
     command.add_option("--vrid", request.vrid, "1 to 255, unused on that network; default: the last byte of the VIP")
         ->needs(vip);
     command.add_flag("--force", request.force, "take the VIP even if another host has it")->needs(vip);
+    command.add_flag("--page", request.has_page,
+                     "serve a read-only page for a browser on this machine, and the metrics");
     command.add_flag("--print", arguments.print_run_config, "print the lvsd.toml and exit");
 
     // These options of the daemon may also follow the command. The others make no sense with it.

@@ -40,6 +40,7 @@ TRUSTED = {
     ],
     "the programs of lvsd": [
         "lvsd/main.cpp",
+        "lvsd/api/metrics/io/main.cpp",
         "lvsd/tools/ctl/lvsd_program.cpp",
         "lvsd/tools/ctl/remote.cpp",
         "lvsd/base/io/supervisor.cpp",

@@ -13,7 +13,7 @@
 namespace lvs::metrics {
 namespace {
 
-Response make_response(std::string_view status, std::string_view type, std::string body) {
+Response make_response(std::string_view status, std::string_view type, std::shared_ptr<const std::string> body) {
     auto head = fmt::format(
         "HTTP/1.1 {}\r\n"
         "Content-Type: {}\r\n"
@@ -22,9 +22,13 @@ Response make_response(std::string_view status, std::string_view type, std::stri
         "Allow: GET, HEAD\r\n"
         "Cache-Control: no-store\r\n"
         "X-Content-Type-Options: nosniff\r\n"
-        "Content-Security-Policy: default-src 'self'\r\n\r\n",
-        status, type, body.size());
-    return {std::move(head), std::make_shared<const std::string>(std::move(body))};
+        "Content-Security-Policy: default-src 'self'; img-src 'self' data:\r\n\r\n",
+        status, type, body->size());
+    return {std::move(head), std::move(body)};
+}
+
+Response make_response(std::string_view status, std::string_view type, std::string body) {
+    return make_response(status, type, std::make_shared<const std::string>(std::move(body)));
 }
 
 // Empty: the query has no such parameter.
@@ -47,9 +51,22 @@ std::optional<PageQuery> parse_page_query(std::string_view path, std::string_vie
     return PageQuery{PageView::overview, parameter(query, "filter"), *order, static_cast<std::uint32_t>(*first)};
 }
 
-std::string_view content_type_of(std::string_view path) {
-    if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
-    return path.ends_with(".css") ? "text/css; charset=utf-8" : "text/html; charset=utf-8";
+std::string_view content_type_of(std::string_view name) {
+    if (name.ends_with(".html")) return "text/html; charset=utf-8";
+    if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
+    if (name.ends_with(".css")) return "text/css; charset=utf-8";
+    return name.ends_with(".woff2") ? "font/woff2" : "application/octet-stream";
+}
+
+Response file_response(std::string_view path, const PageFiles& page) {
+    if (path == "/" && page.empty())
+        return error_response("404 Not Found",
+                              "The page is not installed. Install the package cockpit-lvsd, or in a build folder run "
+                              "`cmake --build . --target page`, which needs Node.js. Then restart lvsd.");
+
+    const auto file = path.starts_with('/') ? page.find(path == "/" ? "standalone.html" : path.substr(1)) : page.end();
+    if (file == page.end()) return error_response("404 Not Found");
+    return make_response("200 OK", content_type_of(file->first), file->second);
 }
 
 bool is_known_host(std::string_view field, const std::vector<std::string>& names) {
@@ -63,7 +80,8 @@ bool is_known_host(std::string_view field, const std::vector<std::string>& names
 
 }  // namespace
 
-std::variant<Response, wire::Query> route(const Request& request, const wire::Settings& settings) {
+std::variant<Response, wire::Query> route(const Request& request, const wire::Settings& settings,
+                                          const PageFiles& page) {
     if (request.method != "GET" && request.method != "HEAD") return error_response("405 Method Not Allowed");
 
     const auto path = request.target.substr(0, request.target.find('?'));
@@ -83,9 +101,7 @@ std::variant<Response, wire::Query> route(const Request& request, const wire::Se
     const auto query = parse_page_query(path, parameters);
     if (query && query->is_valid()) return wire::Query(*query);
 
-    for (const auto& file : page_files())
-        if (file.path == path) return make_response("200 OK", content_type_of(path), std::string(file.text));
-    return error_response("404 Not Found");
+    return file_response(path, page);
 }
 
 Response document_response(const wire::Query& query, std::string document) {

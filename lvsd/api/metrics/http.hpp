@@ -5,15 +5,15 @@
 //   /metrics                                   the metrics
 //   /overview.json?filter=F&order=O&first=N    with `page`: the views of page.hpp
 //   /service.json?name=S, /trend.json?name=S
-//   / and the files that it loads              with `page`: those of etc/cockpit
+//   / and the files that it loads              with `page`: those of the package cockpit-lvsd
 //
 // A foreign site can point its own name at the director, and read the answers through an operator's browser (DNS
 // rebinding). So the page answers only for IP addresses and known names. For the metrics this rule holds only in a
 // browser, because a scraper may know the director by any name.
 #pragma once
 
+#include <map>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -23,12 +23,8 @@
 
 namespace lvs::metrics {
 
-struct PageFile {
-    std::string_view path, text;
-};
-
-// Returns the files of the page, each with its URL path. CMakeLists.txt builds them into the program.
-[[nodiscard]] std::span<const PageFile> page_files();
+// The files of the page, by name. Empty: the page is not installed. The one for / is standalone.html.
+using PageFiles = std::map<std::string, std::shared_ptr<const std::string>, std::less<>>;
 
 // The parts of a request that decide its answer. An absent field is empty.
 struct Request {
@@ -47,7 +43,8 @@ struct Response {
 // Returns the response, or the query whose document lvsd must supply first. `settings.hosts` has all known names.
 // The response is 405 for other methods than GET and HEAD, 421 for an unknown host name, and 404 for an unknown path or
 // an invalid query.
-[[nodiscard]] std::variant<Response, wire::Query> route(const Request& request, const wire::Settings& settings);
+[[nodiscard]] std::variant<Response, wire::Query> route(const Request& request, const wire::Settings& settings,
+                                                        const PageFiles& page);
 
 // Returns the response that carries lvsd's answer to `query`.
 // An empty `document` gives 404 Not Found.

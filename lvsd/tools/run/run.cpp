@@ -56,10 +56,16 @@ std::string service_table(const std::string& address, const Request& request) {
         address, fmt::join(request.servers, ", "), check);
 }
 
+// It begins with an empty line, unless it is empty.
+std::string metrics_table(const Request& request) {
+    if (!request.has_page) return {};
+    return fmt::format("\n[metrics]\nlisten = {:?}\npage = true\n", kPageAddress);
+}
+
 }  // namespace
 
 Result<std::string> config_text(const Request& request, std::span<const LocalAddress> local) {
-    if (!request.vip) return service_table(request.address, request);
+    if (!request.vip) return service_table(request.address, request) + metrics_table(request);
 
     const auto vip = parse_prefix(*request.vip);
     if (!vip)
@@ -75,7 +81,7 @@ Result<std::string> config_text(const Request& request, std::span<const LocalAdd
 
     const auto router = router_table(*vip, *interface, request.vrid.value_or(vrid_for(vip->address)));
     const auto service = service_table(on_vip(request.address, vip->address), request);
-    return router + "\n" + service;
+    return router + "\n" + service + metrics_table(request);
 }
 
 }  // namespace lvs::run

@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -24,7 +25,10 @@ struct Request {
     std::optional<std::string> interface;   // absent: the one that is on the VIP's network
     std::optional<unsigned> vrid;           // 1 to 255; absent: the VIP's last byte
     bool force = false;                     // take the VIP even if another host has it
+    bool has_page = false;                  // serve the page and the metrics on kPageAddress
 };
+
+inline constexpr std::string_view kPageAddress = "127.0.0.1:9107";  // the page has no login
 
 // An address of this machine with the length of its network, and its interface.
 using LocalAddress = std::pair<Prefix, std::string>;

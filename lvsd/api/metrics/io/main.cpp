@@ -16,6 +16,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -54,7 +55,7 @@ using ConnectionPtr = std::shared_ptr<Connection>;
 
 class Server {
 public:
-    explicit Server(std::vector<std::string> names) : own_names_(std::move(names)) {}
+    Server(std::vector<std::string> names, PageFiles page) : own_names_(std::move(names)), page_(std::move(page)) {}
 
     // Serves until lvsd ends.
     void run() {
@@ -196,7 +197,7 @@ private:
                               .host = header[http::field::host],
                               .accept = header[http::field::accept],
                               .has_accept_language = header.count(http::field::accept_language) > 0};
-        const auto routed = route(request, settings_);
+        const auto routed = route(request, settings_, page_);
 
         if (const auto* response = std::get_if<Response>(&routed))
             respond(connection, *response);
@@ -249,6 +250,7 @@ private:
     Timer accept_pause_{loop_};
 
     std::vector<std::string> own_names_;
+    PageFiles page_;
     wire::Settings settings_;
     ConnectionTable table_;
     std::map<ConnectionId, ConnectionPtr> connections_;
@@ -258,19 +260,39 @@ private:
     std::string document_;  // the pieces of its answer so far
 };
 
+// Empty: the file cannot be read.
+std::string text_of(const std::filesystem::path& file) {
+    std::ostringstream text;
+    text << std::ifstream(file).rdbuf();
+    return std::move(text).str();
+}
+
 // It asks no name server, which might keep the worker from starting.
 std::vector<std::string> read_own_names() {
     std::array<char, 256> host_name{};
     static_cast<void>(::gethostname(host_name.data(), host_name.size() - 1));
+    return own_names(host_name.data(), text_of("/etc/hosts"));
+}
 
-    std::ostringstream hosts_file;
-    hosts_file << std::ifstream("/etc/hosts").rdbuf();
-    return own_names(host_name.data(), hosts_file.str());
+// The program is in bin of a build folder, or in libexec/lvsd of an installation.
+PageFiles read_page() {
+    std::error_code ignored;
+    const auto own_folder = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+
+    PageFiles page;
+    for (const auto* folder : {"../share/cockpit/lvsd", "../../share/cockpit/lvsd"})
+        for (const auto& file : std::filesystem::directory_iterator(own_folder / folder, ignored))
+            if (file.is_regular_file(ignored))
+                page.try_emplace(file.path().filename(), std::make_shared<const std::string>(text_of(file.path())));
+    return page;
 }
 
 Result<void> confine_and_serve(const WorkerArguments& arguments) {
+    auto page = read_page();  // the worker's own account may not reach a build folder
     if (auto dropped = drop_privileges(arguments.identity, arguments.parent); !dropped) return dropped;
-    static Server server(read_own_names());  // Asio makes its descriptors here; the sandbox would forbid that
+
+    // Asio makes its descriptors here; the sandbox would forbid that.
+    static Server server(read_own_names(), std::move(page));
     if (auto installed = install_seccomp(Sandbox::link); !installed) return installed;
     server.run();
     return {};

@@ -191,6 +191,7 @@ void print_introduction(const Request& request, const model::Config& config, con
     for (const auto& router : config.routers)
         fmt::print(stderr, "The master has {} on {}, with VRID {}. The same line on another machine makes a pair.\n",
                    *request.vip, router.interface, router.vrid.value());
+    if (request.has_page) fmt::print(stderr, "The page is at http://{}/\n", kPageAddress);
 
     const auto socket = options.socket_path == default_socket() ? "" : " --socket " + options.socket_path;
     fmt::print(stderr, "`lvsctl{} status` shows more. Ctrl-C stops lvsd.\n\n", socket);

@@ -7,11 +7,14 @@
 namespace lvs::metrics {
 namespace {
 
+const auto kText = std::make_shared<const std::string>("text");
+const PageFiles kPage{{"standalone.html", kText}, {"index.js", kText}};
+
 // Returns the status code, or "query" if the request reaches lvsd.
 std::string outcome(const Request& request, bool has_page = true) {
     const auto names =
         own_names("LB1", "127.0.1.1\tlb1.example.org lb1 # old.example\n192.0.2.9 lb1.foreign.example\n");
-    const auto routed = route(request, {.has_page = has_page, .hosts = names});
+    const auto routed = route(request, {.has_page = has_page, .hosts = names}, kPage);
     const auto* response = std::get_if<Response>(&routed);
     return response ? response->head.substr(response->head.find(' ') + 1, 3) : "query";
 }
@@ -27,11 +30,14 @@ TEST(MetricsHttp, OnlyValidQueriesReachLvsd) {
         EXPECT_EQ(outcome({.target = target}), "404") << target;
 }
 
+TEST(MetricsHttp, WithoutThePageItsAddressSaysHowToGetIt) {
+    const auto response = std::get<Response>(route({.target = "/"}, {.has_page = true}, {}));
+    EXPECT_THAT(*response.body, testing::HasSubstr("Install the package cockpit-lvsd"));
+}
+
 TEST(MetricsHttp, ABrowserNeedsAnAddressOrAKnownName) {
-    std::vector<std::string_view> targets{"/metrics", "/service.json", "/trend.json",
-                                          "/overview.json?order=name&first=0"};
-    for (const auto& file : page_files())
-        targets.push_back(file.path);
+    std::vector<std::string_view> targets{
+        "/metrics", "/service.json", "/trend.json", "/overview.json?order=name&first=0", "/", "/index.js"};
 
     for (const auto target : targets) {
         for (const auto* host : {"192.0.2.2:9107", "[2001:db8::1]:80", "localhost", "lb1", "LB1.example.org.:1"})
