@@ -203,7 +203,7 @@ if(BUILD_TESTING AND LVSD_TESTS)
     endif()
 endif()
 
-foreach(dir lvsd vrrp checkers ipvs tests)
+foreach(dir lvsd vrrp checkers ipvs etc/cockpit tests)
     add_subdirectory(${dir})
 endforeach()
 lvs_use_pch(lvsctl lvsd-checker lvsd-proxy vrrp_node engine_bench lvsd-acme lvsd-witness lvsd-dbchecker

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb,
-# lvsd-snmp_*.deb and cockpit-lvsd_*.deb.
+# The Debian packages: `cmake --build --preset release --target package` makes lvsd_*.deb, lvsd-ipvs-dkms_*.deb
+# and lvsd-snmp_*.deb. If the target `page` was built before, it also makes cockpit-lvsd_*.deb.
 # Each part installs its own files. This file adds those that only a package has: its control files, its
 # documentation by Debian's rules, the first configuration file, and the sources of the kernel module.
 set(DOCS ${CMAKE_CURRENT_BINARY_DIR})
@@ -51,7 +51,10 @@ install(FILES ${DOCS}/zz-lvsd-ipvs.conf DESTINATION ${LVSD_SYSTEM_LIB}/modprobe.
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.7 dkms)
 lvs_manual(${PROJECT_SOURCE_DIR}/etc/man/lvsd-ipvs.8 dkms)
 
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/etc/cockpit/ DESTINATION /usr/share/cockpit/lvsd COMPONENT cockpit EXCLUDE_FROM_ALL)
+set(LVSD_PAGE ${PROJECT_BINARY_DIR}/share/cockpit/lvsd)
+install(DIRECTORY ${LVSD_PAGE} DESTINATION /usr/share/cockpit COMPONENT cockpit EXCLUDE_FROM_ALL)
+configure_file(page.cmake.in page.cmake @ONLY)
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_BINARY_DIR}/page.cmake)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VENDOR "lvsd")
@@ -121,13 +124,14 @@ set(CPACK_DEBIAN_COCKPIT_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_COCKPIT_PACKAGE_NAME cockpit-lvsd)
 set(CPACK_DEBIAN_COCKPIT_PACKAGE_ARCHITECTURE all)
 set(CPACK_DEBIAN_COCKPIT_PACKAGE_SECTION admin)
-set(CPACK_DEBIAN_COCKPIT_PACKAGE_DEPENDS "lvsd, dbus, cockpit-bridge (>= 287)")
-set(CPACK_DEBIAN_COCKPIT_PACKAGE_RECOMMENDS "cockpit")
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_DEPENDS "lvsd")
+set(CPACK_DEBIAN_COCKPIT_PACKAGE_RECOMMENDS "cockpit, cockpit-bridge (>= 287), dbus") # lvsd's own listener needs none
 set(CPACK_COMPONENT_COCKPIT_DESCRIPTION
-    "Cockpit page for lvsd
+    "web page of lvsd, for Cockpit or for its own listener
 The page shows the directors, the virtual services and their servers in a
-browser. It drains servers, hands over to the other director, and applies a
-changed configuration.")
+browser. In Cockpit it also drains servers, hands over to the other director,
+and applies a changed configuration. Without Cockpit, lvsd can serve it
+read-only.")
 include(CPack)
 
 if(CMAKE_GENERATOR STREQUAL "Ninja")

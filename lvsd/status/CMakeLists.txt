@@ -5,3 +5,6 @@ lvs_library(lvs_status problems.cpp utf8.cpp json_write.cpp json_read.cpp overvi
     alert_list.cpp cluster_view.cpp member_report.cpp outages.cpp
     service_alerts.cpp alert_events.cpp alert_reference.cpp events.cpp stalls.cpp)
 target_link_libraries(lvs_status PUBLIC lvs_base PRIVATE Boost::json)
+
+add_executable(print_types EXCLUDE_FROM_ALL print_types.cpp)
+target_link_libraries(print_types PRIVATE lvs_status)

@@ -13,10 +13,12 @@ import subprocess
 from pathlib import Path
 
 from . import host, packages, workshop
-from .build import SHARED_CACHE
+from .build import SHARED_CACHE, build
 from .locking import one_at_a_time
+from .paths import BUILD
 from .say import LabError, say
 
+PAGE = "release/share/cockpit/lvsd"  # in a build folder
 PORTABLE_FROM = "bookworm"  # it has the oldest glibc
 
 
@@ -26,6 +28,7 @@ def source_line(folder: Path, release: str) -> str:
 
 
 def run(folder: Path, releases: list[str]) -> int:
+    build("release", "page")
     for release in releases:
         say(f"building the packages for {release}")
         with one_at_a_time(workshop.build_folder(release) / "release.lock", f"building for {release}"):
@@ -41,6 +44,8 @@ def run(folder: Path, releases: list[str]) -> int:
 def _make(release: str) -> Path:
     made = workshop.build_folder(release) / "release/packages"
     shutil.rmtree(made, ignore_errors=True)
+    _lend_page(workshop.build_folder(release))
+
     targets = ("package", "portable-packages") if release == PORTABLE_FROM else ("package",)
     builds = [("--build", "--preset", "release", "--target", target, "-j", host.compilers()) for target in targets]
     for words in (("--preset", "release"), *builds):
@@ -48,6 +53,13 @@ def _make(release: str) -> Path:
         if subprocess.run(command, env=os.environ | SHARED_CACHE, stdin=subprocess.DEVNULL, stdout=2).returncode != 0:
             raise LabError(f"cmake failed on {release}; its words are above")
     return made
+
+
+def _lend_page(build_folder: Path) -> None:
+    """The page is the same for every release, and only this machine has Node.js."""
+    if build_folder != BUILD:
+        shutil.rmtree(build_folder / PAGE, ignore_errors=True)
+        shutil.copytree(BUILD / PAGE, build_folder / PAGE)
 
 
 def _publish(made: list[Path], place: Path, release: str) -> None:

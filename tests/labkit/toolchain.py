@@ -11,7 +11,7 @@ from .say import LabError
 
 # A root finds the lent commands with this PATH.
 PATH = "/usr/local/bin:/usr/sbin:/usr/bin"
-COMMANDS = ("cc", "c++", "gcc", "g++", "cmake", "cpack", "ctest", "node")
+COMMANDS = ("cc", "c++", "gcc", "g++", "cmake", "cpack", "ctest", "node", "npm")
 
 
 def check() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 from lint.common import CPP, ROOT, expect, files, finish, read
 
 MAX_FUNCTION = 70  # lines from { to }
-SOURCES = CPP | {".c", ".h", ".py", ".sh", ".cmake"}
+SOURCES = CPP | {".c", ".h", ".py", ".sh", ".cmake", ".ts", ".tsx"}
 LICENCE = "SPDX-License-Identifier: GPL-2.0-or-later"
 LICENCE_OF_MODULE = re.compile(r"SPDX-License-Identifier: (\(?GPL-2\.0\b|GPL-2\.0 WITH Linux-syscall-note)")
 

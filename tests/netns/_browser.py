@@ -7,13 +7,16 @@ import json
 import os
 import socket
 
-from labkit.paths import ROOT
+from labkit.paths import bin_dir
 from labkit.waiting import wait_for
 
+PAGE = bin_dir().parent / "share/cockpit/lvsd"  # the target `page` builds it
+AXE = bin_dir().parent / "page-work/node_modules/axe-core/axe.min.js"
 URL = "http://127.0.0.1:9090/cockpit/@localhost/lvsd/index.html"
 PATIENCE = 60  # seconds
 USER, PASSWORD = "oncall", "only in this test"
 SHELL, FRAME = "document", """document.querySelector('iframe[name$="/lvsd"]').contentDocument"""
+DIALOG = '[role="dialog"]'
 # Cockpit with PAM and sudo, in a mount namespace that has an account of its own. $1: the socket of the bus, $2: the page.
 WITH_LOGIN = f"""set -e
 mkdir private && mount -t tmpfs -o mode=755 tmpfs private && cd private
@@ -42,6 +45,7 @@ class Browser:
                 "chromium",
                 "--headless",
                 "--disable-gpu",
+                "--force-prefers-reduced-motion",  # without a GPU, an animation would take a processor
                 "--no-first-run",
                 "--disable-background-networking",
                 "--disable-component-update",
@@ -71,7 +75,7 @@ class Browser:
             self.server.stop()
         else:
             (self.node.directory / "cockpit").mkdir()
-            (self.node.directory / "cockpit/lvsd").symlink_to(ROOT / "etc/cockpit")
+            (self.node.directory / "cockpit/lvsd").symlink_to(PAGE)
         self.server = self.node.start(
             "cockpit",
             [
@@ -90,7 +94,7 @@ class Browser:
         """Shows the page inside Cockpit's shell, with limited access."""
         self.server = self.node.start(
             "cockpit",
-            ["unshare", "--mount", "sh", "-c", WITH_LOGIN, "sh", bus_socket, ROOT / "etc/cockpit"],
+            ["unshare", "--mount", "sh", "-c", WITH_LOGIN, "sh", bus_socket, PAGE],
             env={"PATH": "/usr/sbin:/usr/bin"},
         )
         wait_for(lambda: self.get("http://127.0.0.1:9090/ping"), PATIENCE, "Cockpit listens", 0.1)
@@ -104,10 +108,29 @@ class Browser:
     def become_administrator(self) -> None:
         self.document = SHELL
         self.click("#super-user-indicator button")
-        self.type('[role="dialog"] input[type="password"]', PASSWORD)
-        self.click('[role="dialog"] button.pf-m-primary')
+        self.type(f'{DIALOG} input[type="password"]', PASSWORD)
+        self.click(f"{DIALOG} button.pf-m-primary")
         self.shows("#super-user-indicator", "Administrative access")
         self.document = FRAME
+
+    def go(self, path: str) -> None:
+        """Shows a view of lvsd's page, such as "services/shop"."""
+        self.run(f"{self.document}.location.hash = {json.dumps('#/' + path)}")
+
+    def wait_for_transitions(self) -> None:
+        """A text that fades in has too little contrast."""
+        wait_for(lambda: not self.run(f"{self.document}.getAnimations().length"), PATIENCE, "nothing moves")
+
+    def violations(self) -> list[str]:
+        """Returns the faults of accessibility that axe-core finds in the document."""
+        window = f"{self.document}.defaultView"
+        if not self.run(f"'axe' in {window}"):
+            # axe-core takes the window and the document from these names.
+            self.run(f"(function (window, document) {{ {AXE.read_text()}\n }})({window}, {self.document})")
+
+        self.wait_for_transitions()
+        found = self.run(f"{window}.axe.run().then(result => result.violations)")
+        return [f"{rule['id']}: {node['html']}: {node['failureSummary']}" for rule in found for node in rule["nodes"]]
 
     def resize(self, width: int, height: int) -> None:
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1, mobile=False)
@@ -123,12 +146,15 @@ class Browser:
         return answer["result"]
 
     def run(self, script: str):
-        answer = self.call("Runtime.evaluate", expression=script, returnByValue=True)
+        answer = self.call("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         assert "exceptionDetails" not in answer, answer
         return answer["result"].get("value")
 
     def of(self, selector: str, script: str):
         return self.run(f"{self.document}.querySelector({json.dumps(selector)}).{script}")
+
+    def count(self, selector: str) -> int:
+        return self.run(f"{self.document}.querySelectorAll({json.dumps(selector)}).length")
 
     def shows(self, selector: str, *expected: str, timeout: float = PATIENCE) -> None:
         def has_all():
@@ -145,6 +171,11 @@ class Browser:
             f"{selector} can be used",
         )
 
+    def confirm(self) -> None:
+        """Confirms the question of lvsd's page, and waits until the order has succeeded."""
+        self.click("#confirm")
+        wait_for(lambda: not self.count(DIALOG), PATIENCE, "the question has closed")
+
     def click(self, selector: str) -> None:
         self.wait_usable(selector)
         self.of(selector, "click()")
@@ -156,4 +187,4 @@ class Browser:
 
     def choose(self, selector: str, value: str) -> None:
         self.of(selector, f"value = {json.dumps(value)}")
-        self.of(selector, 'dispatchEvent(new Event("input", {bubbles: true}))')
+        self.of(selector, 'dispatchEvent(new Event("change", {bubbles: true}))')

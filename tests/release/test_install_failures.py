@@ -137,6 +137,7 @@ def machine(request, mirror, tmp_path):
                 "usr/local/bin/chroot": CHROOT,
                 "srv/my tree/packaging/install": (ROOT / "packaging/install").read_text(),
                 "srv/my tree/packaging/toolchain": "#!/bin/sh\n",
+                "srv/my tree/etc/cockpit/build": (ROOT / "etc/cockpit/build").read_text(),
                 "srv/my tree/packaging/build-depends": "compiler\n",
             },
         )

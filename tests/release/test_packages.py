@@ -10,7 +10,6 @@ import pytest
 
 from labkit import cleanroot, releases, roots
 from labkit.machine import kernels
-from labkit.paths import ROOT
 
 LAB = {"beside": True}
 COMMAND = Path(__file__).resolve().parents[1] / "lab"
@@ -143,7 +142,10 @@ CONTENTS = {
         "(usr/)?lib/systemd/system/lvsd-snmp.service",
         "usr/share/man/man8/lvsd-snmp.8.gz",
     ),
-    "cockpit-lvsd": tuple(f"usr/share/cockpit/lvsd/{file.name}" for file in (ROOT / "etc/cockpit").iterdir()),
+    "cockpit-lvsd": tuple(
+        f"usr/share/cockpit/lvsd/{name}"
+        for name in ("index.html", "standalone.html", "manifest.json", "page.js", "page.css", "licenses.txt")
+    ),
 }
 
 

@@ -7,6 +7,7 @@ A file of pytest says what it needs in a literal at top level, for example LAB =
     kernels   the kernels that a file of tests/vm runs on; the default is 6.1 and 6.12
     timeout   the seconds that the file adds to the time limit of its machine
     beside    the file measures no time, so it can run beside a machine
+    page      the file needs lvsd's web page, whose build needs Node.js
     the rest  options of `tests/lab run`
 """
 

@@ -16,7 +16,7 @@ from collections import Counter, deque
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from .. import build, host, layer, packages, preflight
+from .. import build, host, layer, packages, paths, preflight
 from ..child import GIVES_WAY, side_by_side
 from ..machine import debug_kernel, kernels, vm
 from ..paths import BUILD, CACHE, LOGS, TESTS
@@ -145,6 +145,8 @@ class _Run:
             preflight.begin(["release"], [], seconds=0)
             build.use("release")
             build.build("release", *PROGRAMS)
+        if any(plan.needs_of(file).get("page") for job in self.jobs for file in job.tests):
+            build.build(paths.preset(), "page")
         if any(job.suite == "netns" and "long" in job.sizes for job in self.jobs):
             build.build(
                 "release", "cluster_sim", "witness_sim", "availability_sim"

@@ -9,7 +9,7 @@ import time
 
 import pytest
 
-from _browser import Browser
+from _browser import DIALOG, Browser
 from _bus import BASE, NAME, Bus
 from labkit.cluster import Cluster
 from labkit.director import Director
@@ -17,7 +17,7 @@ from labkit.routers import DIRECTORS, VIP, config, holds, wait_master
 from labkit.terminal import Terminal
 from labkit.waiting import wait_for
 
-LAB = {"size": "full"}
+LAB = {"size": "full", "page": True}
 pytestmark = pytest.mark.timeout(400)  # the first test installs the browser
 PROMISED = 2.0  # seconds until a screen shows a change
 
@@ -148,14 +148,14 @@ def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
         ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
         ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"),
     )
-    page.click("#plan")
-    page.shows("dialog", "Apply the configuration on disk?", "10.0.0.3:80")
+    page.click('[data-action="apply"]')
+    page.shows(DIALOG, "Apply the configuration on disk?", "10.0.0.3:80")
     assert "10.0.0.3:80" not in first.servers("www")
-    page.click("#confirm")
-    wait_for(lambda: "10.0.0.3:80" in first.servers("www") and not page.of("dialog", "open"), 20, "it is applied")
+    page.confirm()
+    wait_for(lambda: "10.0.0.3:80" in first.servers("www"), 20, "it is applied")
     first.config.write_text(first.good.replace("vrid", "vird"))
-    page.click("#plan")
-    page.shows("dialog", "did you mean `vrid`?")
+    page.click('[data-action="apply"]')
+    page.shows(DIALOG, "did you mean `vrid`?")
 
 
 def test_a_director_that_cannot_balance(pair):
@@ -173,9 +173,11 @@ def test_a_director_that_cannot_balance(pair):
 
 def test_the_page_shows_a_failover_and_goes_grey(pair):
     first, second = pair
+    first.page.go("cluster")
     first.page.click('[data-action="failover"]')
-    first.page.shows("dialog", "Fail over: web?", "lb-b backup, ready")
-    first.page.click("#confirm")
+    first.page.shows(DIALOG, "Fail over: web?", "lb-b backup, ready")
+    first.page.confirm()
+    first.page.go("")
     second.page.shows("#directors", f"took over: {first.node.address()} gave up the addresses")
     second.process.send(signal.SIGSTOP)
     wait_for(lambda: holds(first.node), 20, "the first takes over")
@@ -189,23 +191,25 @@ def test_the_page_shows_a_failover_and_goes_grey(pair):
     assert second.page.run('getComputedStyle(document.querySelector("main")).filter') == "grayscale(1)"
     second.kill()
     second.start()
-    wait_for(lambda: second.page.of("main", "className") == "", 20, "the page finds the new lvsd")
+    wait_for(lambda: not second.page.count("main.old"), 20, "the page finds the new lvsd")
 
 
 def test_the_page_drains_a_server_and_changes_its_weight(pair):
     first, page = pair[0], pair[0].page
-    page.click('[data-action="open"]')
+    page.go("services/www")
     page.click('[data-action="drain"][data-target="www/10.0.0.1:80"]')
     page.type('[name="reason"]', "<b>new disk</b>")
     page.choose('[name="seconds"]', "900")
     assert not first.server()["overrides"]
-    page.click("#confirm")
-    page.shows("#services", "drain", "<b>new disk</b>, ends in 14 min")
+    page.confirm()
+    page.shows("#servers", "drain", "<b>new disk</b>, ends in 14 min")
+    page.go("timeline")
     page.shows("#events", "www: 10.0.0.1:80: drain")
     assert "10.0.0.1:80: drain (service www): <b>new disk</b>" in first.screen("www")
+    page.go("services/www")
     page.click('[data-action="enable"]')
-    page.click("#confirm")
-    wait_for(lambda: not first.server()["overrides"] and not page.of("dialog", "open"), 20, "it is enabled")
+    page.confirm()
+    wait_for(lambda: not first.server()["overrides"], 20, "it is enabled")
     page.click('[data-action="weight"]')
     page.type('[name="weight"]', "7")
     page.click("#confirm")
@@ -224,8 +228,8 @@ def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
         20,
         "a request has failed",
     )
-    first.page.click('[data-action="open"]')
-    first.page.shows("#services", "web-1", "127.0.0.1:9", "pool shop", "100 %", "Waiting")
+    first.page.go("services/www")
+    first.page.shows("main", "web-1", "127.0.0.1:9", "pool shop", "100 %", "Waiting")
     with Terminal(["lvsctl", "--socket", first.socket, "top"]) as top:
         top.shows("www", "q quit")
         top.type("\r")
@@ -236,6 +240,7 @@ def test_the_page_and_top_show_the_responses_of_routes_and_servers(pair):
 
 def test_the_page_lists_the_certificates(pair):
     first = pair[0]
+    first.page.go("configuration")
     first.page.shows("#certificates", "No service has a certificate.")
     pem = first.node.directory / "site.pem"
     first.node.run(
@@ -270,19 +275,22 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
         director.config.write_text(re.sub(r"(?s)\[cluster\].*", "", first.good))
         director.start("--name", director.node.name)
         director.page.shows("#directors", f"{director.node.name} (this director)")
+        director.page.go("cluster")
     first.page.click('[data-action="invite"]')
     first.page.click("#confirm")
-    first.page.shows("dialog", "lvsctl cluster join")
+    first.page.shows(DIALOG, "lvsctl cluster join")
     address, token = re.search(r"(?s)cluster join (\S+).*\s(\w{32})", first.page.of("#details", "innerText")).groups()
     first.page.click("#cancel")
     second.page.click('[data-action="join"]')
     second.page.type('[name="address"]', address)
     second.page.type('[name="token"]', token)
     second.page.click("#confirm")
-    first.page.shows("#members", f"d2 {second.node.address()} connected")
+    first.page.shows("#members", "d2", second.node.address(), "connected")
+    for director in pair:
+        director.page.go("configuration")
     first.config.write_text(first.config.read_text().replace("10.0.0.2:80", "10.0.0.3:80"))
-    first.page.click("#plan")
-    first.page.shows("dialog", "Apply the configuration on disk?", "all directors")
+    first.page.click('[data-action="apply"]')
+    first.page.shows(DIALOG, "Apply the configuration on disk?", "all directors")
     first.page.choose('[name="within"]', "600")
     first.page.click("#confirm")
     second.page.shows("#history", "root on d1", "lvsd goes back in")
@@ -293,15 +301,13 @@ def test_the_page_makes_a_cluster_applies_on_all_and_goes_back(pair):
         "#history", "root on d1", "current"
     )  # a page from before the apply would go back one entry too far
     first.page.click('[data-action="rollback"]')
-    first.page.click("#confirm")
-    wait_for(
-        lambda: "10.0.0.2:80" in second.servers("www") and not first.page.of("dialog", "open"), 20, "it has gone back"
-    )
-    first.page.click('[data-action="open"]')
+    first.page.confirm()
+    wait_for(lambda: "10.0.0.2:80" in second.servers("www"), 20, "it has gone back")
+    first.page.go("services/www")
     first.page.click('[data-action="add-server"]')
     first.page.type('[name="address"]', "10.0.0.9:80")
     first.page.click("#confirm")
-    first.page.shows("#services", "10.0.0.9:80", "added at run time")
+    first.page.shows("#servers", "10.0.0.9:80", "added at run time")
     wait_for(lambda: "10.0.0.9:80" in second.servers("www"), 20, "the other director has it")
 
 
@@ -316,12 +322,13 @@ def test_a_thousand_services(pair):
     took = []
     for _ in range(3):
         page.visit(first.bus.address)
-        page.shows("#pages", "1 to 50 of 1000")
+        page.go("services")
+        page.shows("#pages", "1 - 50 of 1000")
         took.append(page.run("performance.now()") / 1000)
     print(f"1,000 services are shown after {took} s")
     assert min(took) < PROMISED
-    page.click('[data-action="page"][data-target="50"]')
-    page.shows("#pages", "51 to 100 of 1000")
-    page.type("#filter", "s777")
+    page.click('#pages [data-action="next"]')
+    page.shows("#pages", "51 - 100 of 1000")
+    page.type("#filter input", "s777")
     wait_for(lambda: page.of("#services tbody", "children.length") == 1, 20, "one service is left")
     assert "... and 992 more" in first.screen()

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+//
+// The alerts. Each outage has one box, and its secondary alerts are small lines in that box.
+import { Alert } from "@patternfly/react-core";
+import { list } from "./format";
+import { Remark, Since } from "./parts";
+import type * as status from "./status";
+
+type Outage = { main: status.Alert; secondary: status.Alert[] };
+
+// lvsd puts each secondary alert behind the alert that it belongs to.
+function outagesOf(alerts: status.Alert[]): Outage[] {
+  const outages: Outage[] = [];
+  for (const alert of alerts) {
+    const last = outages.at(-1);
+    if (alert.secondary && last) {
+      last.secondary.push(alert);
+    } else {
+      outages.push({ main: alert, secondary: [] });
+    }
+  }
+  return outages;
+}
+
+function summaryOf({ summary, directors }: status.Alert): string {
+  return directors.length ? `on ${list(directors)}: ${summary}` : summary;
+}
+
+export function Alerts({ alerts }: { alerts: status.Alert[] }) {
+  return outagesOf(alerts).map(({ main, secondary }, index) => (
+    <Alert
+      key={index}
+      isInline
+      component="p"
+      variant={main.urgent ? "danger" : "warning"}
+      title={
+        <>
+          {summaryOf(main)} <Since time={main.since_us} />
+        </>
+      }
+    >
+      <div>{main.detail}</div>
+      <code>{main.command}</code>
+      {secondary.map((alert, index) => (
+        <Remark key={index}>
+          {summaryOf(alert)} <code>{alert.command}</code>
+        </Remark>
+      ))}
+    </Alert>
+  ));
+}
