@@ -17,9 +17,12 @@ groups:
   - name: lvsd
     interval: 15s
     rules:
-      # The kind is no label, because it can change while the outage lasts.
+      # The kind is no label, because it can change while the outage lasts. A director without the cluster's key knows the
+      # kind of the other one's outage, but not its service.
       - alert: LvsdOutage
-        expr: group by (job, cluster, service) (lvsd_outage{harm="now"})
+        expr: >-
+          group by (job, cluster, service) (lvsd_outage{harm="now", service!=""}
+          or lvsd_outage{harm="now"} unless on (job, cluster, kind) lvsd_outage{harm="now", service!=""})
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -31,7 +34,10 @@ groups:
 
       # It waits longer, because the same fault may yet turn out to be an outage.
       - alert: LvsdAtRisk
-        expr: group by (job, cluster) (lvsd_outage{harm="later"}) unless on (job, cluster) lvsd_outage{harm="now"}
+        expr: >-
+          group by (job, cluster) (lvsd_outage{harm="later"})
+          unless on (job, cluster) lvsd_outage{harm="now"}
+          unless on (job, cluster) sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -51,7 +57,7 @@ groups:
 
       # Directors that do not hear each other at all cannot notice this.
       - alert: LvsdNotOneMaster
-        expr: sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1 unless on (job, cluster) lvsd_outage
+        expr: sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1 unless on (job, cluster) lvsd_outage{harm="now"}
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -80,7 +86,7 @@ groups:
         expr: >-
           sum by (job, cluster, service) (increase(lvsd_service_errors_total[1m])) > 3
           > 0.05 * sum by (job, cluster, service) (increase(lvsd_service_requests_total[1m]))
-          unless on (job, cluster, service) lvsd_outage
+          unless on (job, cluster, service) lvsd_outage{harm="now"}
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -138,6 +138,8 @@ Peer peer_of(const heartbeat::Member& member, const ClusterView& view) {
     peer.claimed = said.claimed;
     peer.not_ready_reason = said.not_ready_reason;
     peer.alert = said.alert;
+    if (said.alert_kind && *said.alert_kind < status::kAlertKinds.size())
+        peer.alert_kind = status::AlertKind{*said.alert_kind};
 
     if (said.conn_sync.is_on && peer.state == PeerState::present) peer.connections = said.connections;
     if (said.config_time != Duration{})
@@ -285,11 +287,15 @@ void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot,
         if (other.state == PeerState::present) known_to_all &= other.last_report.alert_kinds;
 
     report.alert.clear();
+    report.alert_kind.reset();
     report.alert_kinds = 0;
     for (const auto& alert : snapshot.daemon.alerts) {
         const auto kind = std::uint64_t{1} << (std::to_underlying(alert.kind) % 64);
         report.alert_kinds |= kind;
-        if (report.alert.empty() && (known_to_all & kind) == 0) report.alert = alert.summary;
+        if (report.alert_kind || (known_to_all & kind) != 0) continue;
+
+        report.alert = alert.summary;
+        report.alert_kind = std::to_underlying(alert.kind);
     }
 }
 

@@ -42,8 +42,8 @@ LVS_PROTO_FIELDS(status::Load, active_connections, inactive_connections, session
 LVS_PROTO_FIELDS(status::PoolFigures, pool, responses, outlier, is_ejected);
 LVS_PROTO_FIELDS(status::ServerFigures, address, load, pools);
 LVS_PROTO_FIELDS(status::RouteFigures, name, responses, failure);
-LVS_PROTO_FIELDS(status::ServiceFigures, has_clients, state, reason, since, load, recent_rates, queues, routes,
-                 servers);
+LVS_PROTO_FIELDS(status::ServiceFigures, has_clients, state, reason, since, servers_up, load, recent_rates, queues,
+                 routes, servers);
 LVS_PROTO_FIELDS(status::MemberReport, taken, has_clients, alerts, totals, services, trend, wanted);
 LVS_PROTO_FIELDS(director::StatusReport, report);
 

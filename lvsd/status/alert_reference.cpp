@@ -31,9 +31,7 @@ constexpr std::array kAlertMeanings{
                  "adverts or messages."},
     AlertMeaning{AlertKind::no_standby, "Another director is gone, stopped or not ready, so it would not take over."},
     AlertMeaning{AlertKind::alone, "This director hears no other one on the cluster link."},
-    AlertMeaning{AlertKind::peer,
-                 "Another director has an alert, and this one knows only its summary: they share no key, or that "
-                 "director is newer. Run `lvsctl doctor` there."},
+    AlertMeaning{AlertKind::peer, "A director of another version has an alert. Run `lvsctl doctor` there."},
     AlertMeaning{AlertKind::clock, "The clock of another director differs by 30 seconds or more."},
     AlertMeaning{
         AlertKind::self_check,

@@ -3,13 +3,14 @@
 
 #include <algorithm>
 
-#include "lvsd/status/alerts.hpp"
+#include "lvsd/status/alert_list.hpp"
 #include "lvsd/status/outages.hpp"
 
 namespace lvs::status {
 namespace {
 
-constexpr Duration kReaderReturns = std::chrono::seconds(10);  // a screen asks again within this time
+constexpr Duration kReaderReturns = std::chrono::seconds(30);  // a screen asks again within this time
+constexpr std::size_t kMaxWanted = 8;
 
 Service with_figures(Service service, const std::map<std::string, ServiceFigures>& by_director, bool is_synchronised) {
     for (const auto& [director, figures] : by_director) {
@@ -20,6 +21,7 @@ Service with_figures(Service service, const std::map<std::string, ServiceFigures
             service.state = figures.state;
             service.reason = figures.reason;
             service.since = figures.since;
+            service.servers_up = figures.servers_up;
         }
         service.served_by.push_back(director);
     }
@@ -36,14 +38,20 @@ bool has_clients(const Snapshot& own) {
     return std::ranges::any_of(own.routers, is_master) || std::ranges::any_of(own.services, is_served_here);
 }
 
-// A director without the cluster's key sends no report. The cluster link has only the summary of one alert that this
-// director lacks. Anybody on the network could forge it, so it is never urgent.
-Alert summary_from(const Peer& peer) {
-    return {.summary = peer.alert,
-            .detail = "",
-            .command = "lvsctl doctor  # on " + peer.name,
-            .kind = AlertKind::peer,
-            .directors = {peer.name}};
+// A director sends no report without the cluster's key, or while the replication link is down. But the cluster link has
+// its first alert of a kind that this director lacks.
+DirectorReport summary_from(const Peer& peer) {
+    DirectorReport summary{.director = peer.name,
+                           .taken = peer.last_seen,
+                           .has_clients = peer.masters != 0 || peer.is_announcing,
+                           .alerts = {},
+                           .totals = {}};
+    if (peer.alert.empty()) return summary;
+
+    AlertList alerts;
+    alerts.add(peer.alert_kind, {}, peer.alert, "", "lvsctl doctor  # on " + peer.name);
+    summary.alerts = alerts.take();
+    return summary;
 }
 
 }  // namespace
@@ -55,17 +63,21 @@ void ClusterView::record(const Snapshot& own) {
 void ClusterView::receive(std::uint64_t member, MemberReport report) {
     auto& known = members_[member];
     known.trends.append(report.trend);
-    if (!report.wanted.empty()) {
-        known.wanted = report.wanted;
-        known.wanted_until = report.taken + kReaderReturns;
+
+    for (const auto& selection : report.wanted) {
+        if (!selection.with_servers) continue;
+
+        std::erase_if(wanted_, [&selection](const Wanted& each) { return each.selection == selection; });
+        if (wanted_.size() == kMaxWanted) wanted_.erase(wanted_.begin());
+        wanted_.push_back({selection, report.taken + kReaderReturns});
     }
     known.report = std::move(report);
 }
 
 MemberReport ClusterView::report(const Snapshot& own, std::vector<Selection> wanted) const {
     std::vector<Selection> wanted_by_others;
-    for (const auto& [id, member] : members_)
-        if (own.taken < member.wanted_until) wanted_by_others.append_range(member.wanted);
+    for (const auto& [selection, until] : wanted_)
+        if (own.taken < until) wanted_by_others.push_back(selection);
 
     auto report = report_of(own, wanted_by_others);
     report.has_clients = has_clients(own);
@@ -138,15 +150,13 @@ Snapshot ClusterView::merge(const Snapshot& own) {
     view.daemon.totals = totals_of(view.services);
     view.cluster.reports = director_reports(own);
 
-    auto unreported = own.cluster.peers();
-    std::erase_if(unreported, [this](const Peer& peer) {
-        return peer.state != PeerState::present || (members_.contains(peer.id) && !members_.at(peer.id).is_old);
-    });
+    std::vector<DirectorReport> summaries;
+    for (const auto& peer : own.cluster.directors) {
+        const bool has_report = members_.contains(peer.id) && !members_.at(peer.id).is_old;
+        if (peer.state == PeerState::present && !has_report) summaries.push_back(summary_from(peer));
+    }
 
-    const auto is_master = [](const Peer& peer) { return peer.masters != 0 || peer.is_announcing; };
-    view.daemon.alerts = join_alerts(view.cluster.reports, std::ranges::any_of(unreported, is_master));
-    for (const auto& peer : unreported)
-        if (!peer.alert.empty()) view.daemon.alerts.push_back(summary_from(peer));
+    view.daemon.alerts = join_alerts(view.cluster.reports, summaries, view.services);
     return view;
 }
 

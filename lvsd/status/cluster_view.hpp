@@ -42,10 +42,12 @@ private:
     struct Member {
         MemberReport report;
         Trends trends;
-        std::vector<Selection> wanted;  // by its last readers
-        WallTime wanted_until{};
         std::string name;     // as of the last merge()
         bool is_old = false;  // likewise
+    };
+    struct Wanted {  // the servers that a reader of another director has asked for
+        Selection selection;
+        WallTime until;
     };
     struct Part {  // one merged service, with its sources
         Shared<Service> own;
@@ -58,6 +60,7 @@ private:
     [[nodiscard]] Services merge_services(const Snapshot& own);
 
     Trends trends_;
+    std::vector<Wanted> wanted_;               // the oldest first
     std::map<std::uint64_t, Member> members_;  // by Peer::id
     std::map<std::string, Part> parts_;        // by name; only the services that a member has reported
 };

@@ -128,6 +128,7 @@ MemberReport report_of(const Snapshot& own, const std::vector<Selection>& wanted
                                .state = service.state,
                                .reason = service.reason,
                                .since = service.since,
+                               .servers_up = service.servers_up,
                                .load = load_of(service),
                                .recent_rates = service.recent_rates,
                                .queues = service.queues};

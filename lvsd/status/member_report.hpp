@@ -48,6 +48,7 @@ struct ServiceFigures {
     ServiceState state = ServiceState::down;
     std::string reason{};
     WallTime since{};
+    std::uint32_t servers_up = 0;
     Load load{};
     std::vector<std::uint64_t> recent_rates{};
     std::vector<Queue> queues{};

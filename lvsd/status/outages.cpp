@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <ranges>
-#include <set>
 
 #include "lvsd/status/alert_list.hpp"
 
@@ -39,6 +38,16 @@ bool explains(const Alert& cause, const Alert& alert) {
     return impact_of(cause) == Impact::director && is_about_clients;
 }
 
+// The fault of a backup harms nobody while a master serves. `masters` are the directors that have any clients.
+bool affects_clients(const Alert& alert, const std::vector<std::string>& masters, const Services& services) {
+    if (impact_of(alert) > Impact::clients) return false;
+
+    const auto service =
+        alert.service.empty() ? services.end() : std::ranges::find(services, alert.service, &Service::name);
+    const auto& serving = service == services.end() || service->served_by.empty() ? masters : service->served_by;
+    return serving.empty() || std::ranges::find_first_of(alert.directors, serving) != alert.directors.end();
+}
+
 std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
     std::vector<std::vector<Alert>> outages;
     for (auto& alert : alerts) {
@@ -52,29 +61,32 @@ std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
 
 }  // namespace
 
-std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, bool has_other_master) {
+std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, const std::vector<DirectorReport>& summaries,
+                               const Services& services) {
+    auto all = reports;
+    all.append_range(summaries);
+
     std::vector<Alert> alerts;
-    std::vector<std::string> reporting;
-    std::set<std::string> masters;
-    for (const auto& report : reports) {
+    std::vector<std::string> masters;
+    for (const auto& report : all) {
         if (report.is_old) continue;
 
         add_alerts_of(alerts, report);
-        reporting.push_back(report.director);
-        if (report.has_clients) masters.insert(report.director);
+        if (report.has_clients) masters.push_back(report.director);
     }
 
-    // The fault of a backup harms nobody while a master serves.
-    const bool has_no_master = masters.empty() && !has_other_master;
-    const auto is_master = [&masters](const std::string& director) { return masters.contains(director); };
-    for (auto& alert : alerts)
-        alert.affects_clients =
-            impact_of(alert) <= Impact::clients && (has_no_master || std::ranges::any_of(alert.directors, is_master));
+    for (auto& alert : alerts) {
+        std::ranges::sort(alert.directors);
+        alert.affects_clients = affects_clients(alert, masters, services);
+    }
 
     const auto rank = [](const Alert& alert) { return std::pair(!alert.affects_clients, impact_of(alert)); };
     std::ranges::stable_sort(alerts, {}, rank);
     alerts = grouped_by_outage(std::move(alerts));
 
+    std::vector<std::string> reporting;
+    for (const auto& report : reports)
+        if (!report.is_old) reporting.push_back(report.director);
     for (auto& alert : alerts)
         if (alert.directors == reporting) alert.directors.clear();
     return alerts;

@@ -9,14 +9,16 @@
 
 namespace lvs::status {
 
-// Returns each alert of the reports once, with `directors`, `affects_clients` and `is_secondary` set. The result depends
-// only on the reports, so all directors have the same. Old reports do not count.
+// Returns each alert of the directors once, with `directors`, `affects_clients` and `is_secondary` set. The result depends
+// only on the arguments, so all directors have the same.
 //
 // The alerts that affect clients come first, and then the order is that of their Impact. An alert is secondary to the
 // first urgent one that concerns the same service, or that can have caused it on the same directors. That nobody would
 // take over is secondary to any outage.
 //
-// `has_other_master`: a director without a report has clients.
-[[nodiscard]] std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, bool has_other_master);
+// `reports` are sorted by director, and old ones do not count. `summaries` stand for the directors that send no report.
+// `services` are those of the whole cluster.
+[[nodiscard]] std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports,
+                                             const std::vector<DirectorReport>& summaries, const Services& services);
 
 }  // namespace lvs::status

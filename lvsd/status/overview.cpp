@@ -51,6 +51,11 @@ bool Snapshot::has_own_alert(AlertKind kind) const {
     return std::ranges::contains(own_alerts(), kind, &Alert::kind);
 }
 
+const Totals& Snapshot::own_totals() const {
+    const auto own = std::ranges::find(cluster.reports, cluster.name, &DirectorReport::director);
+    return own != cluster.reports.end() ? own->totals : daemon.totals;
+}
+
 Selected select_services(const Services& services, const Selection& selection) {
     std::vector<std::size_t> found;
     for (std::size_t position = 0; position < services.size(); ++position)

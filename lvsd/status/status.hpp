@@ -339,7 +339,8 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
     std::string difference;                    // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;        // names of our routers of which both are master
-    std::string alert;                         // the summary of its first alert; empty: none
+    std::string alert;                         // the summary of its first alert of a kind that we lack; empty: none
+    AlertKind alert_kind = AlertKind::peer;    // not in the JSON
     Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them
     std::vector<PeerPath> paths;
@@ -748,6 +749,9 @@ struct Snapshot {
     // Returns the alerts that this director has itself.
     [[nodiscard]] std::vector<Alert> own_alerts() const;
     [[nodiscard]] bool has_own_alert(AlertKind kind) const;
+
+    // Returns the totals without the figures of the other members.
+    [[nodiscard]] const Totals& own_totals() const;
 
     friend bool operator==(const Snapshot&, const Snapshot&) = default;
 };

@@ -78,13 +78,13 @@ export function ClientsView() {
           emptyText="There are no clients."
         />
       </Section>
-      <Section id="limited" title="Limited or denied clients">
+      <Section id="limited" title="Limited clients">
         <DataTable
           label="Limited clients"
           columns={CLIENT_COLUMNS}
           items={data.limited}
           keyOf={keyOf}
-          emptyText="No client was limited or denied."
+          emptyText="No client was limited."
         />
       </Section>
     </>

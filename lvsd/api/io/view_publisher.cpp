@@ -2,6 +2,7 @@
 #include "lvsd/api/io/view_publisher.hpp"
 
 #include "lvsd/base/io/clock.hpp"
+#include "lvsd/base/io/cpu_time.hpp"
 #include "lvsd/director/io/wall_time.hpp"
 
 namespace lvs::director {
@@ -31,9 +32,17 @@ void ViewPublisher::on_report(ReportArrived arrived) {
     const auto wanted = arrived.report.wanted;
     view_.receive(arrived.member, std::move(arrived.report));
 
-    if (wanted.empty() && own_) show();
+    if (!wanted.empty() && monotonic_now() >= rests_until_)
+        refresh(wanted);
+    else if (own_)
+        show();
+}
+
+void ViewPublisher::refresh(const std::vector<status::Selection>& wanted) {
+    const auto before = thread_cpu_time();
     for (const auto& selection : wanted)
         callbacks_.refresh(selection);
+    rests_until_ = monotonic_now() + PublishTimes::kRest * (thread_cpu_time() - before);
 }
 
 void ViewPublisher::show() {

@@ -40,6 +40,7 @@ public:
     [[nodiscard]] const status::ClusterView& view() const { return view_; }
 
 private:
+    void refresh(const std::vector<status::Selection>& wanted);
     void show();
     void send();
 
@@ -49,6 +50,7 @@ private:
     StatusPublisher::Snapshot own_, shown_;
     std::vector<status::Selection> wanted_;  // since the last report
     Time next_report_{};
+    Time rests_until_{};  // until then, the readers of the members get no new counters
 };
 
 }  // namespace lvs::director

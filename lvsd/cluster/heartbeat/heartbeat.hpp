@@ -161,8 +161,9 @@ struct Report {            // the state that a director sends to the others
     std::vector<Role> roles;
     Announcing announcing{};
     SpotCheck spot_check{};
-    std::uint32_t claims = 0, claimed = 0;  // its routers with `claim`, and the masters whose last run has succeeded
-    std::uint64_t alert_kinds = 0;          // a bit for each status::AlertKind that it has, modulo 64
+    std::uint32_t claims = 0, claimed = 0;     // its routers with `claim`, and the masters whose last run has succeeded
+    std::uint64_t alert_kinds = 0;             // a bit for each status::AlertKind that it has, modulo 64
+    std::optional<std::uint8_t> alert_kind{};  // the status::AlertKind of `alert`
 
     // True if this director holds connections that a starting director must get.
     [[nodiscard]] bool has_connections() const { return masters != 0 || announcing.membership > Membership::starting; }

@@ -47,12 +47,6 @@ Cell connections_cell(const status::Totals& totals, const Peer& peer) {
             is_in_step ? Style::plain : Style::warn};
 }
 
-const Totals& own_totals(const Snapshot& snapshot) {
-    const auto& reports = snapshot.cluster.reports;
-    const auto own = std::ranges::find(reports, snapshot.cluster.name, &DirectorReport::director);
-    return own != reports.end() ? own->totals : snapshot.daemon.totals;
-}
-
 std::string last_words(const DirectorReport& report, WallTime now) {
     const auto& alerts = report.alerts;
     const auto said = alerts.empty() ? "no alert" : alerts.front().summary + and_more(alerts.size() - 1);
@@ -73,7 +67,7 @@ void append_directors(Lines& out, const Snapshot& snapshot, const View& view) {
 
     for (const auto& peer : cluster.peers()) {
         wrap(out, peer_cell(peer, view.now), view.width);
-        if (peer.connections) wrap(out, connections_cell(own_totals(snapshot), peer), view.width);
+        if (peer.connections) wrap(out, connections_cell(snapshot.own_totals(), peer), view.width);
     }
     for (const auto& report : cluster.reports)
         if (report.is_old) wrap(out, {last_words(report, view.now), Style::dim}, view.width);

@@ -62,7 +62,7 @@ std::string blocker_in(const status::Snapshot& snapshot) {
     const auto peers = snapshot.cluster.peers();
     const auto ready = std::ranges::find_if(peers, &status::Peer::ready);
     if (ready == peers.end()) return peers.front().summary;
-    if (snapshot.daemon.totals.ipvs_connections() != 0 && (!ready->connections || snapshot.daemon.ipvs.sync.empty()))
+    if (snapshot.own_totals().ipvs_connections() != 0 && (!ready->connections || snapshot.daemon.ipvs.sync.empty()))
         return fmt::format("connections are not synchronised with {}, so they would break", ready->name);
     return {};
 }
@@ -72,7 +72,8 @@ void warn_of_losses(const status::Snapshot& snapshot) {
     for (const auto& service : snapshot.services) {
         const bool has_limit = service.full_nat && !service.full_nat->survives_failover;
         const bool is_proxied = service.forward == "proxy";
-        if (service.active_connections != 0 && (has_limit || is_proxied))
+        const bool is_served_here = std::ranges::contains(service.served_by, snapshot.cluster.name);
+        if (is_served_here && service.active_connections != 0 && (has_limit || is_proxied))
             fmt::print(stderr, "lvsctl: connections of {} can break ({} open): {}\n", printable(service.name),
                        service.active_connections,
                        is_proxied ? "lvsd-proxy has them" : "full NAT " + service.full_nat->summary);

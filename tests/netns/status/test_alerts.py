@@ -59,6 +59,13 @@ def test_an_outage_is_one_alert_whatever_follows_from_it(tmp_path):
     assert_firing(tmp_path, outage + consequences + series("up", 1, 0), ("LvsdOutage", "east"))
 
 
+def test_a_director_that_knows_only_the_kind_adds_no_alert(tmp_path):
+    outage = series("lvsd_outage", 1, kind="route-failing", service="shop", harm="now")
+    hearsay = series("lvsd_outage", None, 1, kind="route-failing", harm="now")
+    assert_firing(tmp_path, outage + hearsay, ("LvsdOutage", "east"))
+    assert_firing(tmp_path, hearsay, ("LvsdOutage", "east"))
+
+
 def test_an_outage_names_its_service_and_its_kind(tmp_path):
     labels = {"job": "lvsd", "cluster": "east", "service": "shop", "severity": "critical"}
     texts = {
@@ -72,7 +79,8 @@ def test_an_outage_names_its_service_and_its_kind(tmp_path):
 
 def test_a_risk_pages_only_while_no_client_fails(tmp_path):
     risk = series("lvsd_outage", 1, kind="no-standby", harm="later")
-    assert_firing(tmp_path, risk + masters(1, 1), ("LvsdAtRisk", "east"))
+    assert_firing(tmp_path, risk + masters(1, 0), ("LvsdAtRisk", "east"))
+    assert_firing(tmp_path, risk + masters(1, 1), ("LvsdNotOneMaster", "east"))
     outage = series("lvsd_outage", None, 1, kind="service-down", service="shop", harm="now")
     assert_firing(tmp_path, risk + outage, ("LvsdOutage", "east"))
 

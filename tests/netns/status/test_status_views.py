@@ -49,13 +49,15 @@ class Watched(Director):
         return super().start(*options)
 
     def tells(self, kind: str, words: str, command: str, deadline: float) -> None:
+        summary = words.removeprefix("on lb-a: ")
+
         def everywhere():
             for shown in (self.screen(), self.page.of("#alerts", "innerText")):
                 assert words in shown and command in shown, shown
             metrics = self.node.run(
                 ["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]
             ).stdout
-            assert f'\nlvsd_alert{{kind="{kind}",' in metrics
+            assert (f'\nlvsd_alert{{kind="{kind}",' in metrics) == (summary == words), "metrics have only own alerts"
             told = self.node.run(
                 [
                     "busctl",
@@ -69,7 +71,9 @@ class Watched(Director):
                 ]
             ).stdout
             return any(
-                each["kind"]["data"] == kind and words in each["summary"]["data"] and command in each["command"]["data"]
+                each["kind"]["data"] == kind
+                and summary in each["summary"]["data"]
+                and command in each["command"]["data"]
                 for each in json.loads(told)["data"]
             )
 
@@ -146,7 +150,7 @@ def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
     both_tell(
         pair,
         ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
-        ("peer", "on lb-a: the configuration on disk is not loaded", "# on lb-a"),
+        ("config-not-loaded", "on lb-a: the configuration on disk is not loaded", "# on lb-a"),
     )
     page.click('[data-action="apply"]')
     page.shows(DIALOG, "Apply the configuration on disk?", "10.0.0.3:80")

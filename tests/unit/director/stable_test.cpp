@@ -87,6 +87,7 @@ status::MemberReport some_member_report() {
                                  .state = ServiceState::sorry,
                                  .reason = "reason",
                                  .since = time,
+                                 .servers_up = 1,
                                  .load = load,
                                  .recent_rates = {1},
                                  .queues = {{"pool", 1, 2, 3, 4}},

@@ -177,11 +177,24 @@ TEST(ClusterView, TheLastWordsOfADeadDirectorAreOldAndDoNotCount) {
     EXPECT_EQ(pair.view(1).cluster.reports.size(), 1U) << "it was removed from the cluster";
 }
 
-TEST(ClusterView, ADirectorWithoutTheKeyAddsOnlyAWarning) {
+TEST(ClusterView, AMasterWithoutAReportStillTellsOfItsOutage) {
     Directors pair(2);
-    pair.own(1).cluster.directors[0].alert = "route-failing";
-    EXPECT_THAT(pair.alerts(1), ElementsAre("route-failing d1"));
-    EXPECT_FALSE(pair.view(1).daemon.alerts[0].is_urgent);
+    auto& master = pair.own(1).cluster.directors[0];
+    master.masters = 1;
+    master.alert = "route-failing";
+    master.alert_kind = AlertKind::route_failing;
+    pair.raise(1, AlertKind::replication);
+
+    EXPECT_THAT(pair.alerts(1), ElementsAre("route-failing d1", "replication"));
+    EXPECT_TRUE(pair.view(1).daemon.alerts[0].affects_clients);
+}
+
+TEST(ClusterView, TheMasterOfOtherServicesHarmsNoClientOfThisOne) {
+    Directors pair(2);
+    pair.own(1).routers.emplace_back().instances.emplace_back().state = RouterState::master;
+    pair.raise(1, AlertKind::service_down, "web");
+    pair.exchange();
+    EXPECT_FALSE(pair.view(0).daemon.alerts.at(0).affects_clients);
 }
 
 TEST(ClusterView, AGraphGoesOnThroughAFailover) {

@@ -100,7 +100,8 @@ private:
         last_read_ = now;
 
         if (!has_own_id_) router_id_ = status.cluster.name.empty() ? status.daemon.hostname : status.cluster.name;
-        publish(now, mib_.view_of(status, {router_id_, read_interfaces()}), &status.daemon.alerts);
+        const auto alerts = status.own_alerts();  // each director sends its own traps
+        publish(now, mib_.view_of(status, {router_id_, read_interfaces()}), &alerts);
     }
 
     void on_absence(Time now, const std::string& why) {

@@ -125,6 +125,7 @@ TEST(PeerMessage, TheLargestReportFits) {
     report.unicast = IpAddress::parse("2001:db8::1");
     report.connections = UINT64_MAX;
     report.alert_kinds = UINT64_MAX;
+    report.alert_kind = UINT8_MAX;
     report.announcing = {Membership::left, std::string(500, 'a'), 1};
     report.spot_check = SpotCheck{1, std::vector<std::uint32_t>(500), 1, UINT16_MAX};
     message.ids.resize(500);
