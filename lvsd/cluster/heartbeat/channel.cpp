@@ -396,6 +396,8 @@ void Channel::on_member(Time now, const Arrival& arrival, const Message& message
         member.since = now;
         out.notices.push_back({Notice::Kind::stopped, member});
     } else if (member.state != PeerState::present) {
+        // Its states from before the silence may be untrue by now: a backup has probably become master.
+        from.forget_old(now, settings_.networks);
         member.state = PeerState::present;
         member.since = now;
         out.notices.push_back({Notice::Kind::present, member});

@@ -469,6 +469,30 @@ TEST_F(Peers, ADifferenceThatCannotBeNamedIsToldAllTheSame) {
     EXPECT_FALSE(only(a).difference);
 }
 
+TEST_F(Peers, ADirectorThatIsHeardAgainDoesNotHaveItsFormerElectionState) {
+    auto& a = add("lb-a");
+    auto& b = add("lb-b");
+    Effects unsent;
+    b.channel->set_election_states({{.group = kRouter, .is_master = false}}, unsent);
+    run(kSecond);
+    ASSERT_EQ(a.channel->peers().list.at(0).election_states.size(), 1U);
+
+    is_lost_ = [&a](const Node&, const Node& to) { return &to == &a; };
+    run(kSilence + kSecond);
+    b.channel->set_election_states({{.group = kRouter, .is_master = true}}, unsent);
+    b.sent.clear();
+    run(kInterval);
+    ASSERT_EQ(only(a).state, PeerState::gone);
+
+    for (const auto& datagram : std::exchange(b.sent, {})) {
+        deliver(a, {b.address, "eth0", 255}, datagram);
+        const auto peer = a.channel->peers().list.at(0);
+        for (const auto& state : peer.election_states | std::views::values)
+            EXPECT_TRUE(state.is_master);
+    }
+    EXPECT_EQ(only(a).state, PeerState::present);
+}
+
 // Three directors with hundreds of routers and choices.
 class LargeTables : public Peers {
 protected:
