@@ -23,7 +23,7 @@ function outagesOf(alerts: status.Alert[]): Outage[] {
 }
 
 function summaryOf({ summary, directors }: status.Alert): string {
-  return directors.length ? `on ${list(directors)}: ${summary}` : summary;
+  return directors.length ? `${summary} (on ${list(directors)})` : summary;
 }
 
 export function Alerts({ alerts }: { alerts: status.Alert[] }) {

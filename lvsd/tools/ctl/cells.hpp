@@ -84,10 +84,10 @@ template <class E>
 // present, ready and agrees with this one, and otherwise warn.
 [[nodiscard]] Cell peer_cell(const status::Peer& peer, status::WallTime now);
 
-// Returns the summary, after "on d1: " unless all directors have the alert.
+// Returns "SUMMARY (on d1)", or only the summary if all directors have the alert.
 [[nodiscard]] std::string alert_title(const status::Alert& alert);
 
-// Returns "TITLE: DETAIL", which is the same on all directors.
+// Returns "SUMMARY: DETAIL", and the directors as in the title. It is the same on all directors.
 [[nodiscard]] std::string alert_text(const status::Alert& alert);
 
 // Returns "TITLE: DETAIL (5m ago)". The style is bad for an urgent alert, and otherwise warn.

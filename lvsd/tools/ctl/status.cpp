@@ -288,6 +288,10 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
     return any ? table.render(view.color, view.width) : "";
 }
 
+std::string directors_text(const Alert& alert) {
+    return alert.directors.empty() ? "" : fmt::format(" (on {})", fmt::join(alert.directors, ", "));
+}
+
 }  // namespace
 
 std::string member_text(const Snapshot& snapshot) {
@@ -326,12 +330,12 @@ Cell peer_cell(const Peer& peer, WallTime now) {
 }
 
 std::string alert_title(const Alert& alert) {
-    if (alert.directors.empty()) return alert.summary;
-    return fmt::format("on {}: {}", fmt::join(alert.directors, ", "), alert.summary);
+    return alert.summary + directors_text(alert);
 }
 
 std::string alert_text(const Alert& alert) {
-    return alert.detail.empty() ? alert_title(alert) : alert_title(alert) + ": " + alert.detail;
+    if (alert.detail.empty()) return alert_title(alert);
+    return fmt::format("{}: {}{}", alert.summary, alert.detail, directors_text(alert));
 }
 
 Cell alert_cell(const Alert& alert, WallTime now) {

@@ -35,8 +35,8 @@ def test_the_backup_shows_the_outage_and_the_clients_of_the_master(site):
     wait_for(lambda: service_on(site.d2)["state"] == "failing", 90, "the backup knows of the outage", 0.5)
 
     lines = [each.lvsctl("doctor", check=False).stdout.splitlines()[0] for each in site.members]
-    assert lines == ["Urgent: on d1: route web of site fails many requests: the servers respond with status 5xx"] * 2
-    assert "on d1: route web of site fails" in site.d2.screen()
+    assert lines == ["Urgent: route web of site fails many requests: the servers respond with status 5xx (on d1)"] * 2
+    assert lines[0].removeprefix("Urgent: ") in " ".join(site.d2.screen().split())
     assert site.d2.lvsctl("health").returncode == 0, "the backup itself works"
 
     shown = service_on(site.d2)

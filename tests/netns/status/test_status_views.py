@@ -49,11 +49,12 @@ class Watched(Director):
         return super().start(*options)
 
     def tells(self, kind: str, words: str, command: str, deadline: float) -> None:
-        summary = words.removeprefix("on lb-a: ")
+        summary = words.removesuffix(" (on lb-a)")
+        place = words.removeprefix(summary).strip()
 
         def everywhere():
             for shown in (self.screen(), self.page.of("#alerts", "innerText")):
-                assert words in shown and command in shown, shown
+                assert summary in shown and place in shown and command in shown, shown
             metrics = self.node.run(
                 ["curl", "-sS", "--unix-socket", self.node.directory / "metrics.sock", "http://lvsd/metrics"]
             ).stdout
@@ -150,7 +151,7 @@ def test_a_file_that_was_never_loaded_and_then_is_applied(pair):
     both_tell(
         pair,
         ("config-not-loaded", "the configuration on disk is not loaded", "lvsctl apply"),
-        ("config-not-loaded", "on lb-a: the configuration on disk is not loaded", "# on lb-a"),
+        ("config-not-loaded", "the configuration on disk is not loaded (on lb-a)", "# on lb-a"),
     )
     page.click('[data-action="apply"]')
     page.shows(DIALOG, "Apply the configuration on disk?", "10.0.0.3:80")
