@@ -9,7 +9,7 @@
 namespace lvs::status {
 namespace {
 
-// Directors see one fault of a service with other details, such as the time of a check. Then the first director's count.
+// The details of one fault of a service differ between directors, such as the time of a check. The first ones are shown.
 bool is_same_alert(const Alert& one, const Alert& other) {
     if (one.service.empty() && one.detail != other.detail) return false;
     return one.kind == other.kind && one.service == other.service && one.summary == other.summary;

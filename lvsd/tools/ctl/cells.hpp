@@ -90,7 +90,7 @@ template <class E>
 // Returns "SUMMARY: DETAIL", and the directors as in the title. It is the same on all directors.
 [[nodiscard]] std::string alert_text(const status::Alert& alert);
 
-// Returns "TITLE: DETAIL (5m ago)". The style is bad for an urgent alert, and otherwise warn.
+// Returns alert_text() and its age, as "(5m ago)". The style is bad for an urgent alert, and otherwise warn.
 [[nodiscard]] Cell alert_cell(const status::Alert& alert, status::WallTime now);
 
 // Returns a text such as "2 of 3 services and 5 of 6 servers are up".

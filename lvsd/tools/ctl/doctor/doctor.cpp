@@ -70,8 +70,10 @@ private:
         for (std::size_t position = 0; position < alerts.size(); ++position) {
             const auto& alert = alerts[position];
             for (const auto& [finding, explained] : std::views::zip(unplaced, explained_)) {
-                finding.is_urgent |= explained == position && alert.is_urgent;
-                if (explained == position && alert.is_urgent) out_.push_back(finding);
+                if (explained != position || !alert.is_urgent) continue;
+
+                finding.is_urgent = true;
+                out_.push_back(finding);
             }
             if (!is_reported(alert)) (alert.is_urgent || alert.is_secondary ? out_ : warnings).push_back(alert);
         }
