@@ -158,7 +158,13 @@ private:
 
         auto* known = std::get_if<Table>(&there->value.data);
         auto* more = std::get_if<Table>(&entry.value.data);
-        if (known == nullptr || more == nullptr) return;
+        if (known == nullptr) return;  // the first one is reported when it is read
+        if (more == nullptr) {
+            if (entry.key != "server_group")  // collect_groups() has reported it
+                report_.add(entry.value.place,
+                            fmt::format("`{}` is {}, expected a table", entry.key, show(entry.value)));
+            return;
+        }
 
         auto& names = names_[entry.key];
         if (names.empty())

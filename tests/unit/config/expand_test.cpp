@@ -240,6 +240,16 @@ TEST_F(Files, ErrorsNameTheRightFile) {
                             HasSubstr(d + "3.toml:1:")));
 }
 
+TEST_F(Files, ASectionOfAnotherTypeIsAnErrorInAnyFile) {
+    const std::string table = "[virtual_service.a]\nfwmark = 1\nservers = ['10.0.0.1']\n";
+    const std::string array = "[[virtual_service]]\nfwmark = 2\nservers = ['10.0.0.1']\n";
+    for (const auto& [first, second] : {std::pair(table, array), std::pair(array, table)}) {
+        write("main.toml", "include = ['other.toml']\n" + first);
+        write("other.toml", second);
+        EXPECT_THAT(errors(load_main()), ElementsAre(HasSubstr(first == array ? "main.toml:2:" : "other.toml:1:")));
+    }
+}
+
 TEST_F(Files, AnIncludeWithoutWildcardsMustBeThere) {
     write("main.toml", "include = [\"other.toml\"]\n");
     EXPECT_THAT(errors(load_main()), ElementsAre(HasSubstr("main.toml:1:11: ")));
