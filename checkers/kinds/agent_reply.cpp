@@ -46,7 +46,7 @@ bool read_word(std::string_view word, Answer& answer) {
 Answer read_answer(std::string_view line) {
     Answer answer;
     for (const auto word : split_words(line.substr(0, line.find('#')), " \t,"))
-        if (read_word(word, answer)) answer.known_words.push_back(word);
+        if (read_word(lower_case(std::string(word)), answer)) answer.known_words.push_back(word);
     return answer;
 }
 

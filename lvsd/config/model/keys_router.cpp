@@ -407,8 +407,8 @@ constexpr std::array kTracker{
                .type = ValueType::string,
                .min = 2,
                .max = 4095,
-               .doc = "Up while this file exists and does not say that it is down, as a check of the kind `file` "
-                      "reads it. An absolute path. "
+               .doc = "Up while this file exists and does not say down, drain or maint, as a check of the kind "
+                      "`file` reads it. An absolute path. "
                       "While a program has the file open for writing and has not written its first word, the tracker "
                       "keeps its state.",
                .example = R"("/run/lvsd/ready")"}),
