@@ -16,6 +16,7 @@ enum class Cause : std::uint8_t {
     max_connections,  // subject: the service
     ipsec,            // subject: the service; detail: a server
     neighbors_full,   // subject: the argument of sysctl that helps
+    gateway_silent,   // subject: the interface; detail: the family
     starting,
     resuming,
     no_lease,  // subject: the addresses

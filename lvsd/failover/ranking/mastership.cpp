@@ -351,6 +351,27 @@ NeighborProbes Mastership::probes() const {
 
 // ---- the status -------------------------------------------------------------------------------------------
 
+// The ranking helps only if another director reaches a gateway. Otherwise no client comes, and all would look well.
+void Mastership::add_silent_gateways(Time now, Group& group, status::Problems& problems) {
+    constexpr Duration kLastingSilence = std::chrono::seconds(5);
+    const auto silent = group.succession.silent_gateways();
+    auto& since = group.gateway_silent_since;
+    since = silent == 0 ? std::optional<Time>() : since.value_or(now);
+    if (!since) return;
+
+    if (now < *since + kLastingSilence) {
+        next_decision_ = earliest({next_decision_, *since + kLastingSilence});
+        return;
+    }
+
+    for (std::size_t i = 0; i < group.config.elections.size(); ++i) {
+        const auto& election = group.config.elections[i];
+        const status::Problem problem{status::Cause::gateway_silent, std::string(to_string(election.family)),
+                                      election.interface};
+        if ((silent & election_bit(i)) != 0 && !std::ranges::contains(problems, problem)) problems.push_back(problem);
+    }
+}
+
 void Mastership::show(Time now) {
     Shown next;
     std::string not_ready_reason;
@@ -359,7 +380,10 @@ void Mastership::show(Time now) {
             next.problems.push_back(
                 {status::Cause::network_lost, peer.name + " runs, but does not answer there", interface});
 
-    for (auto& [config, succession, health, missed_since] : groups_) {
+    for (auto& group : groups_)
+        add_silent_gateways(now, group, next.problems);
+
+    for (auto& [config, succession, health, missed_since, gateway_silent_since] : groups_) {
         const auto& router = config.first().router;
         const auto rows = shown(succession.ranking(), config, cluster_.replica().name());
         for (const auto& election : config.elections)

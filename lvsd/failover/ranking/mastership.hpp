@@ -51,7 +51,7 @@ public:
     // Returns when derive() is due: at once after new facts. Absent: all is calm.
     [[nodiscard]] Deadline deadline() const override;
 
-    // Adds the rankings, problems for lost networks and lost adverts, and notes on routers that do not preempt.
+    // Adds the rankings, problems for lost networks, gateways and adverts, and notes on routers that do not preempt.
     void describe(Readings& readings) const override;
 
     [[nodiscard]] std::uint64_t generation() const override {
@@ -64,6 +64,7 @@ private:
         Succession succession;
         PoolHealth health{};
         std::optional<Time> missed_since{};  // when adverts began to get lost
+        std::optional<Time> gateway_silent_since{};
     };
     struct Shown {
         std::map<std::string, std::vector<status::RankedDirector>> rankings;  // by router
@@ -82,6 +83,7 @@ private:
     void desire();
     void save_election_states();
     [[nodiscard]] NeighborProbes probes() const;
+    void add_silent_gateways(Time now, Group& group, status::Problems& problems);
     void show(Time now);
 
     RunningConfig& config_;

@@ -83,6 +83,9 @@ public:
     // Returns the elections whose networks the directors probe, with bits as in heartbeat::ElectionState::cuts.
     [[nodiscard]] std::uint64_t probed() const { return probed_; }
 
+    // Returns the elections that have gateways, of which none answers. The bits are the same.
+    [[nodiscard]] std::uint64_t silent_gateways() const { return silent_gateways_; }
+
     // Returns since when this backup would serve worse than the master. Absent: it would not.
     [[nodiscard]] std::optional<Time> worse_since() const { return worse_since_; }
 

@@ -121,6 +121,22 @@ def test_the_gateway_of_an_unused_family_moves_nothing(site):
     d1, _ = site.start(a_gateway_of_an_unused_family(site))
     cut(site, "d1", "c3")
     site.stays(d1, seconds=8)
+    assert d1.alerts() == []
+
+
+def test_a_gateway_that_is_silent_for_all_is_one_outage(site):
+    ip(site, f"route add default via {FIRST.address()}")
+    d1, d2 = site.start()
+    site.break_port("c2")
+
+    for member in (d1, d2):
+        wait_alert(member, "no gateway answers on eth0")
+    wait_for(lambda: len(d2.status()["daemon"]["alerts"]) == 1, 20, "the directors have joined their alerts")
+    assert d2.status()["daemon"]["alerts"][0]["affects_clients"]
+    assert site.holders() == ["d1"]
+
+    site.repair()
+    site.wait_calm()
 
 
 def test_a_master_remembers_a_route_that_it_has_got_back(site):
