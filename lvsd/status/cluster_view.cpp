@@ -41,17 +41,23 @@ bool has_clients(const Snapshot& own) {
 // A director sends no report without the cluster's key, or while the replication link is down. But the cluster link has
 // its first alert of a kind that this director lacks.
 DirectorReport summary_from(const Peer& peer) {
-    DirectorReport summary{.director = peer.name,
-                           .taken = peer.last_seen,
-                           .has_clients = peer.masters != 0 || peer.is_announcing,
-                           .alerts = {},
-                           .totals = {}};
+    DirectorReport summary{
+        .director = peer.name, .taken = peer.last_seen, .has_clients = peer.has_clients(), .alerts = {}, .totals = {}};
     if (peer.alert.empty()) return summary;
 
     AlertList alerts;
     alerts.add(peer.alert_kind, {}, peer.alert, "", "lvsctl doctor  # on " + peer.name);
     summary.alerts = alerts.take();
     return summary;
+}
+
+// Servers that pass their checks serve nobody while no director has the address.
+void mark_services_without_master(Snapshot& view) {
+    if (!std::ranges::contains(view.daemon.alerts, AlertKind::no_master, &Alert::kind)) return;
+
+    for (std::size_t position = 0; position < view.services.size(); ++position)
+        if (view.services[position].served_by.empty())
+            mark_as_failing(view.services.edit(position), "no director has its address");
 }
 
 }  // namespace
@@ -147,7 +153,6 @@ Snapshot ClusterView::merge(const Snapshot& own) {
 
     auto view = own;
     view.services = merge_services(own);
-    view.daemon.totals = totals_of(view.services);
     view.cluster.reports = director_reports(own);
 
     std::vector<DirectorReport> summaries;
@@ -157,6 +162,8 @@ Snapshot ClusterView::merge(const Snapshot& own) {
     }
 
     view.daemon.alerts = join_alerts(view.cluster.reports, summaries, view.services);
+    mark_services_without_master(view);
+    view.daemon.totals = totals_of(view.services);
     return view;
 }
 

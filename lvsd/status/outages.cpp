@@ -2,7 +2,9 @@
 #include "lvsd/status/outages.hpp"
 
 #include <algorithm>
+#include <array>
 #include <ranges>
+#include <span>
 
 #include "lvsd/status/alert_list.hpp"
 
@@ -26,6 +28,14 @@ void add_alerts_of(std::vector<Alert>& alerts, const DirectorReport& report) {
     }
 }
 
+// A dead host or network takes the servers of several services at once. Their checks only need different times to see it.
+bool began_together(const Alert& one, const Alert& other) {
+    constexpr Duration kSlowestCheck = std::chrono::seconds(30);
+    const bool are_comparable =
+        one.kind == AlertKind::service_down && other.kind == one.kind && one.since != WallTime{};
+    return are_comparable && std::chrono::abs(one.since - other.since) <= kSlowestCheck;
+}
+
 // `cause` comes before `alert` in the list.
 bool explains(const Alert& cause, const Alert& alert) {
     if (!cause.is_urgent) return false;
@@ -33,6 +43,7 @@ bool explains(const Alert& cause, const Alert& alert) {
     if (impact_of(alert) == Impact::standby) return impact_of(cause) <= Impact::standby;
     if (!std::ranges::includes(cause.directors, alert.directors)) return false;
 
+    if (began_together(cause, alert)) return true;
     if (impact_of(cause) == Impact::resource) return impact_of(alert) == Impact::director;
     const bool is_about_clients = impact_of(alert) <= Impact::clients || alert.kind == AlertKind::server_down;
     return impact_of(cause) == Impact::director && is_about_clients;
@@ -63,12 +74,9 @@ std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
 
 std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, const std::vector<DirectorReport>& summaries,
                                const Services& services) {
-    auto all = reports;
-    all.append_range(summaries);
-
     std::vector<Alert> alerts;
     std::vector<std::string> masters;
-    for (const auto& report : all) {
+    for (const auto& report : std::array{std::span(reports), std::span(summaries)} | std::views::join) {
         if (report.is_old) continue;
 
         add_alerts_of(alerts, report);

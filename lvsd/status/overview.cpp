@@ -48,7 +48,8 @@ std::vector<Alert> Snapshot::own_alerts() const {
 }
 
 bool Snapshot::has_own_alert(AlertKind kind) const {
-    return std::ranges::contains(own_alerts(), kind, &Alert::kind);
+    const auto is_it = [&](const Alert& alert) { return alert.kind == kind && alert.is_on(cluster.name); };
+    return std::ranges::any_of(daemon.alerts, is_it);
 }
 
 const Totals& Snapshot::own_totals() const {

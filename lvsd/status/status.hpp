@@ -146,7 +146,7 @@ struct Alert {
     // Only ClusterView sets the following.
     std::vector<std::string> directors{};  // they have it; sorted; empty: all that report
     bool affects_clients = false;          // they fail now, and not only after a failover or a restart
-    bool is_secondary = false;             // it belongs to the same outage as the last alert before it that is not
+    bool is_secondary = false;             // it is a consequence, and stands below the alert of its outage
 
     // Returns whether the director with this name has it.
     [[nodiscard]] bool is_on(std::string_view director) const {
@@ -351,6 +351,8 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     std::optional<Member> member{};         // absent: the replication link does not know it
     std::uint64_t id = 0;                   // the same on both links; not in the JSON
     std::uint32_t claims = 0, claimed = 0;  // its routers with `claim`, and the masters whose last run has succeeded
+
+    [[nodiscard]] bool has_clients() const { return masters != 0 || is_announcing; }
     friend bool operator==(const Peer&, const Peer&) = default;
 };
 

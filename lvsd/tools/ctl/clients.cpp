@@ -82,7 +82,7 @@ std::string clients_elsewhere(const Context& context, const std::vector<std::str
     if (!overview) return {};
     std::string out;
     for (const auto& peer : overview->cluster.peers())
-        if (peer.state == status::PeerState::present && (peer.masters != 0 || peer.is_announcing) &&
+        if (peer.state == status::PeerState::present && peer.has_clients() &&
             !std::ranges::contains(counted, peer.name))
             out += fmt::format("{0} {1}, and counts its own clients: lvsctl --host {0} clients\n", printable(peer.name),
                                peer.masters != 0 ? "is master" : "announces addresses");

@@ -48,6 +48,15 @@ def test_the_backup_shows_the_outage_and_the_clients_of_the_master(site):
     assert [(each["client"], each["service"]) for each in clients["heaviest"]] == [(HOST, "site")]
 
 
+def test_no_service_is_up_while_every_director_is_drained(site):
+    for member in (site.d2, site.d1):
+        member.lvsctl("drain", "--director", "--force")
+
+    for member in site.members:
+        wait_for(lambda: service_on(member)["state"] == "failing", 30, f"{member.node.name} calls it failing", 0.2)
+        assert service_on(member)["reason"].endswith("but no director has its address")
+
+
 def test_the_graph_goes_on_through_a_failover_and_the_dead_director_is_old(site):
     [before, *_] = wait_for(lambda: [each for each in trend_on(site.d2) if each["requests"]], 60, "a first point", 0.5)
     assert before["p50_us"] > 0

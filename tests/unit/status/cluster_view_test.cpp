@@ -133,6 +133,18 @@ TEST(ClusterView, AFaultOfTheBackupHidesNoOutageAndMakesNone) {
     EXPECT_THAT(pair.alerts(1), ElementsAre("route-failing d1", "service-down d1", "router-fault d2"));
 }
 
+TEST(ClusterView, ServicesThatLoseTheirServersTogetherAreOneOutage) {
+    Directors pair(2);
+    for (const auto& [service, since] : {std::pair("web", 100s), std::pair("mail", 10s), std::pair("api", 104s)}) {
+        pair.raise(0, AlertKind::service_down, service);
+        pair.own(0).daemon.alerts.back().summary = service;
+        pair.own(0).daemon.alerts.back().since = WallTime(since);
+    }
+    pair.exchange();
+
+    EXPECT_THAT(pair.alerts(1), ElementsAre("web d1", "also api d1", "mail d1"));
+}
+
 TEST(ClusterView, TheConsequencesStandBelowTheirCause) {
     Directors pair(2);
     for (std::size_t director = 0; director < 2; ++director) {

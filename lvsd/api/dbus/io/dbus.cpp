@@ -39,7 +39,7 @@ void BusServer::update(std::shared_ptr<const status::Snapshot> snapshot) {
 }
 
 void BusServer::show_trends(const status::ClusterView& view) {
-    impl_->published.trends = &view;
+    impl_->published.view = &view;
 }
 
 void BusServer::show_events(const events::Stream& stream) {

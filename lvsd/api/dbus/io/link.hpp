@@ -37,8 +37,8 @@ inline constexpr const char* kLimitsExceeded = "org.linuxvirtualserver.Lvsd1.Err
 struct Published {
     static constexpr std::size_t kSubscribersMax = 16;
     std::unique_ptr<const Objects> objects;
-    const status::ClusterView* trends = nullptr;  // null: there are none
-    const events::Stream* events = nullptr;       // null: there are none
+    const status::ClusterView* view = nullptr;  // it has the trends; null: there are none
+    const events::Stream* events = nullptr;     // null: there are none
     std::function<void(const events::Query&, Reply)> on_timeline;
     Places timeline_readers{{.all = 24, .reserved = 8, .per_user = 8}};
     Places subscribers{{.all = kSubscribersMax, .reserved = 4, .per_user = 8}};  // on the private socket

@@ -117,8 +117,8 @@ int overview(sd_bus_message* m, void* userdata, sd_bus_error* /*error*/) {
 int trend(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
     const char* service = nullptr;
     if (const int r = sd_bus_message_read(m, "s", &service); r < 0) return r;
-    const auto* trends = link_of(m).published().trends;
-    return send_json(link_of(m), m, {status::to_json(trends != nullptr ? trends->trend(service) : status::Trend())});
+    const auto* view = link_of(m).published().view;
+    return send_json(link_of(m), m, {status::to_json(view != nullptr ? view->trend(service) : status::Trend())});
 }
 
 int subscribe(sd_bus_message* m, void* /*userdata*/, sd_bus_error* /*error*/) {
