@@ -4,6 +4,7 @@
 #include <lvsd/cluster/items.pb.h>
 
 #include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/balancing/flows/answering_targets.hpp"
 #include "lvsd/balancing/lists/added_servers.hpp"
 #include "lvsd/balancing/lists/server_lists.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
@@ -57,6 +58,8 @@ LVS_PROTO_FIELDS(director::StoredList, id, servers, director);
 LVS_PROTO_FIELDS(director::DeposedServer, target, successor, is_distinguishable);
 LVS_PROTO_FIELDS(director::ReportedDrain, service, server, forward, follows_port, timeout);
 LVS_PROTO_FIELDS(director::DrainReport, drains);
+LVS_PROTO_FIELDS(flows::Target, address, is_udp);
+LVS_PROTO_FIELDS(director::AnswerReport, answers_all);
 LVS_PROTO_FIELDS(director::BlockedClient, network, expires, reason, user, director, is_forced);
 LVS_PROTO_FIELDS(tls::CertificateInfo, names, issuer, begins, expires);
 LVS_PROTO_FIELDS(director::SharedFile, path, owner, owner_name, rank, info, is_removed, is_self_signed, overwritten_on);
@@ -77,6 +80,7 @@ LVS_ENCODING(director, AddedServer);
 LVS_ENCODING(director, StoredList);
 LVS_ENCODING(director, DeposedServer);
 LVS_ENCODING(director, DrainReport);
+LVS_ENCODING(director, AnswerReport);
 LVS_ENCODING(director, StatusReport);
 LVS_ENCODING(director, BlockedClient);
 LVS_ENCODING(director, SharedFile);

@@ -3,7 +3,7 @@
 set(parts
     api/commands/commands.cpp api/commands/replies.cpp
     balancing/clients/block_commands.cpp balancing/clients/blocks.cpp balancing/clients/client_counter.cpp
-    balancing/clients/client_lists.cpp balancing/flows/flow_monitor.cpp
+    balancing/clients/client_lists.cpp balancing/flows/answering_targets.cpp balancing/flows/flow_monitor.cpp
     balancing/health/check_command.cpp balancing/health/health_monitor.cpp
     balancing/health/named_checks.cpp balancing/health/path_checks.cpp balancing/health/poller.cpp
     balancing/health/side_checks.cpp
@@ -29,6 +29,7 @@ set(parts
     failover/trackers/self_check.cpp failover/trackers/tracker_checks.cpp failover/witness/witness_agent.cpp
     host/host_monitor.cpp
     proxy/services/hung_servers.cpp proxy/services/outliers.cpp proxy/services/proxied_services.cpp
+    proxy/services/silent_servers.cpp
     proxy/services/proxy_writer.cpp
     status/snapshot/event_of.cpp status/snapshot/failing_services.cpp status/snapshot/server_names.cpp
     status/snapshot/service_parts.cpp status/snapshot/service_status.cpp

@@ -89,7 +89,7 @@ private:
     TableWriter table_{config_, host_, lifecycle_, handoff_, out_, desired_};
     ProxyWriter proxy_{config_, tls_.state(), poller_.outliers(), out_, desired_};
     Blocks blocks_{config_, cluster_.replica(), out_, desired_};
-    FlowMonitor flows_{config_, paths_, out_};
+    FlowMonitor flows_{config_, paths_, cluster_.replica().reports(), handoff_, out_};
     Claims claims_{config_, out_, desired_};
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
     Mastership mastership_{config_, cluster_, witness_, claims_, handoff_, out_, desired_};

@@ -293,6 +293,7 @@ void RunningConfig::derive() {
 
 void RunningConfig::record() {
     handoff_.set(&Handoff::passed_over, orders_.passed_over());
+    handoff_.set(&Handoff::rivals, primaries_.rivals());
     if (reloads() == 0) return;
 
     const bool has_other_servers = recorded_resolution_.catch_up(resolutions());

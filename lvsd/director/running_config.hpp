@@ -142,7 +142,7 @@ private:
     ServedServices served_{engine_};
     SharedDrains drains_{cluster_.replica(), engine_, served_, out_.changes()};
     Choices choices_;
-    Primaries primaries_{cluster_.replica(), engine_, out_.changes()};
+    Primaries primaries_{cluster_.replica(), engine_, out_.changes(), handoff_->rivals};
     LastSeen added_read_, resolved_, derived_, recorded_, recorded_resolution_, recorded_departures_;
 };
 

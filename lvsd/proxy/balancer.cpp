@@ -218,6 +218,11 @@ void Balancer::on_failed(Connection& connection, std::string_view reason, bool i
     lose(connection, loss);
 }
 
+void Balancer::on_loop(ClientConnection& client) {
+    ++client.service->counts[kWholeService].failures[RequestFailure::connect];
+    on_failed(client, {}, false);
+}
+
 void Balancer::on_sent(Connection& connection, std::size_t size) {
     connection.output().on_sent(size);
     if (connection.is_client) static_cast<ClientConnection&>(connection).flow.out_bytes += size;

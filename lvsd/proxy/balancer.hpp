@@ -103,6 +103,9 @@ public:
     // `is_reset`: the peer sent a TCP reset, as a server does that closes with unread bytes.
     void on_failed(Connection& connection, std::string_view reason, bool is_reset);
 
+    // Ends a connection that the service has made to itself. It counts as a client that has reached no server.
+    void on_loop(ClientConnection& client);
+
     // The server has acknowledged nothing for `silence`, although TCP has sent bytes again. It may have lost power.
     // Resets the connection if that has lasted `connect_timeout` and all its requests may be repeated.
     void on_unacknowledged(ServerConnection& server, Duration silence);

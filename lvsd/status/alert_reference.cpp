@@ -112,7 +112,7 @@ constexpr std::array kAlertMeanings{
                  "outside the `networks` that the file allows. Or a provider gives the directors different lists."},
     AlertMeaning{AlertKind::no_answers,
                  "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
-                 "firewall, and `max_connections`."},
+                 "firewall, a dead gateway, a server that hangs, and `max_connections`."},
     AlertMeaning{AlertKind::source_port_exhausted,
                  "In the last hour, clients were refused because full NAT had no source port left for a server."},
     AlertMeaning{AlertKind::source_blocked,

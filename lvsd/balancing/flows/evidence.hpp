@@ -62,12 +62,16 @@ public:
     // Notes an answer in the sample of time `now`. `is_selective`: its server has left other clients without one.
     void add(Time now, bool is_selective);
 
+    // Sets the result of is_rarely_selective() for the time before the first answer.
+    void assume(bool is_rarely_selective) { assumption_ = is_rarely_selective; }
+
     // Returns whether it has answered, and was selective in less than one of `samples` samples.
     [[nodiscard]] bool is_rarely_selective(std::uint64_t samples) const {
-        return samples_ > samples * selective_samples_;
+        return samples_ == 0 ? assumption_ : samples_ > samples * selective_samples_;
     }
 
 private:
+    bool assumption_ = false;
     std::uint64_t samples_ = 0, selective_samples_ = 0;
     Time last_ = Time::min(), last_selective_ = Time::min();
 };
@@ -77,6 +81,14 @@ private:
 class Evidence {
 public:
     explicit Evidence(const Target& target) : target_(target) {}
+
+    [[nodiscard]] const Target& target() const { return target_; }
+
+    // Returns whether the service answers every client, so that its silence is a fault.
+    [[nodiscard]] bool owes_answers() const;
+
+    // Sets what earlier lvsd or other directors know of that. It counts until a sample has an answer.
+    void expect_answers(bool owes_answers) { answers_.assume(owes_answers); }
 
     // Notes the part of a flow that has failed, if there is one.
     void add_failure(Time now, const Flow& flow, const std::optional<Endpoint>& server);
@@ -114,7 +126,6 @@ private:
         void expire(Time now);
     };
 
-    [[nodiscard]] bool owes_answers() const;
     [[nodiscard]] bool may_be_closed() const;
     [[nodiscard]] std::size_t count_clients(const Failures& failures) const;
     [[nodiscard]] std::optional<model::Stall> stall_in(const Failures& failures, std::optional<Endpoint> server) const;

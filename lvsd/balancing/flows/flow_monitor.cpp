@@ -97,6 +97,8 @@ bool is_in_use(const engine::ServiceStatus& service, const Endpoint& address) {
 
 void FlowMonitor::update(Time now) {
     if (resolution_.catch_up(config_.resolutions())) follow_config();
+    if (resolution_.has_seen_any())
+        answering_.update(now, config_.resolutions(), [this](const auto& target) { return watched_.contains(target); });
     if (!has_come(deadline(), now)) return;
 
     auto effect = next_sample(now);
@@ -148,8 +150,10 @@ SampleFlows FlowMonitor::next_sample(Time now) {
         auto& watched = watched_.at(target);
         watched.last_requested = now;
         effect.request.targets.push_back({target, watched.sparsity});
-        for (const auto& [service, evidence] : watched.services)
+        for (auto& [service, evidence] : watched.services) {
+            evidence.expect_answers(answering_.contains(target));
             effect.needs_servers |= evidence.has_failing_servers() || paths_.is_checking(service);
+        }
     }
     return effect;
 }
@@ -220,6 +224,7 @@ void FlowMonitor::add_evidence(Time now, const std::vector<ServiceFlow>& flows) 
 
     for (const auto& [flow, service, server, evidence] : flows) {
         evidence.add_success(now, flow, server);
+        if (flow.request.passed && flow.response.passed) answering_.learn(evidence.target(), evidence.owes_answers());
         if (!flow.request.passed) continue;
 
         paths_.on_served(service.name);

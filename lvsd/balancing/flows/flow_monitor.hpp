@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "lvsd/balancing/flows/answering_targets.hpp"
 #include "lvsd/balancing/flows/evidence.hpp"
 #include "lvsd/balancing/health/path_checks.hpp"
 
@@ -20,8 +21,9 @@ namespace lvs::director {
 
 class FlowMonitor final : public Part {
 public:
-    FlowMonitor(const RunningConfig& config, PathChecks& paths, Output& out)
-        : config_(config), paths_(paths), out_(out) {}
+    FlowMonitor(const RunningConfig& config, PathChecks& paths, cluster::Reports& reports, HandoffWriter& handoff,
+                Output& out)
+        : config_(config), paths_(paths), out_(out), answering_(reports, handoff) {}
 
     // Adds a sample to the evidence, derives the stalls, and asks for path checks.
     void on_sampled(Time now, const FlowsSampled& sampled);
@@ -63,6 +65,7 @@ private:
     Output& out_;
     const engine::Engine& engine_ = config_.engine();
 
+    AnsweringTargets answering_;
     std::map<flows::Target, Watched> watched_;
     std::optional<flows::Request> running_;
     Time next_sample_{};

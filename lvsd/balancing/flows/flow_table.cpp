@@ -105,6 +105,10 @@ void FlowTable::on_segment(Time now, const Packet& packet, State& state) {
 
 // The client acknowledges the response. If it has got a later part of it, a SACK block shows the hole before that part.
 void FlowTable::follow_response(Time now, const Packet& packet, State& state) {
+    // A server that only closes after the client has given up has not responded.
+    const bool acknowledges_fin = packet.acknowledgment == state.first_acknowledgment + 1;
+    if (state.ended && !packet.is_fin && acknowledges_fin) return;
+
     if (!state.is_open) state.first_acknowledgment = packet.acknowledgment;
     if (packet.acknowledgment != state.acknowledgment) state.hole.reset();
     state.acknowledgment = packet.acknowledgment;

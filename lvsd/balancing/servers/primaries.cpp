@@ -128,6 +128,8 @@ void Primaries::after_configure(Time now, bool is_reload) {
         items.add(item.added, item.value);
     }
 
+    std::erase_if(rivals_, [this](const engine::ServerId& rival) { return engine_.service(rival.first) == nullptr; });
+
     read_.reset();
     read_items(now);
     for (const auto& service : engine_.config().services)

@@ -43,8 +43,13 @@ inline constexpr std::size_t kMaxAbsentDeposed = 1024;
 
 class Primaries {
 public:
-    Primaries(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes)
-        : replica_(replica), engine_(engine), changes_(changes) {}
+    // `rivals`: those of the former lvsd.
+    Primaries(cluster::Replica& replica, engine::Engine& engine, engine::Changes& changes,
+              std::set<engine::ServerId> rivals)
+        : replica_(replica), engine_(engine), changes_(changes), rivals_(std::move(rivals)) {}
+
+    // Returns the servers that have reported the role while their service was in doubt. The losers will be deposed.
+    [[nodiscard]] const std::set<engine::ServerId>& rivals() const { return rivals_; }
 
     // Gives the engine the deposed servers of its new configuration. Call it after Engine::configure(). With
     // `is_reload` the items follow their services to new names and addresses.
@@ -87,7 +92,7 @@ private:
     std::map<engine::ServerId, Mark> marks_;  // only those of configured servers
     std::optional<std::uint64_t> read_;       // the generation of the items in `marks_`; absent: read them again
     std::set<engine::ServerId> replicas_;     // the servers whose promotion would depose a failed primary
-    std::set<engine::ServerId> rivals_;       // the servers that reported the role while their service was in doubt
+    std::set<engine::ServerId> rivals_;
     std::vector<events::Event> events_;
 };
 

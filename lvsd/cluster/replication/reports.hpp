@@ -14,7 +14,7 @@
 namespace lvs::cluster {
 
 // The types of reports. Each names its value in `static constexpr Subject kSubject`. The numbers never change.
-enum class Subject : std::uint8_t { drains, status };
+enum class Subject : std::uint8_t { drains, status, answers };
 
 template <class T>
 struct Reported {

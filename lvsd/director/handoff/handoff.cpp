@@ -76,11 +76,12 @@ LVS_PROTO_FIELDS(engine::ServerTimer, service, server, is_drain, time);
 LVS_PROTO_FIELDS(model::ListedServer, address, priority, weight, host, is_terminating);
 LVS_PROTO_FIELDS(director::DepartedServer, service, entry, entry_address, server, deadline);
 LVS_PROTO_FIELDS(ipvs::SyncDaemon, interface, id, group);
+LVS_PROTO_FIELDS(flows::Target, address, is_udp);
 LVS_PROTO_FIELDS(director::Process, pid, started);
 LVS_PROTO_FIELDS(director::SavedElectionState, group, default_routes, claim_fails);
 LVS_PROTO_FIELDS(director::Handoff, serial, overrides, orders, orders_taken, passed_over, held, has_left, services,
                  routers, choices, owned, timers, departed, sync_daemons, sysctls, proxies, notified, is_forced,
-                 filters_clients, proxied, witness_hosts, groups, failed_paths, marks_ports);
+                 filters_clients, proxied, witness_hosts, groups, failed_paths, marks_ports, rivals, answering);
 
 }  // namespace lvs::protobuf
 

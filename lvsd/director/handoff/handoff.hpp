@@ -21,6 +21,7 @@
 #include "ipvs/event.hpp"
 #include "ipvs/sync.hpp"
 #include "lvsd/balancing/engine/engine.hpp"
+#include "lvsd/balancing/flows/flow.hpp"
 #include "lvsd/balancing/lists/departed_server.hpp"
 
 namespace lvs::director {
@@ -51,7 +52,9 @@ struct Handoff {
     // The identities of the names above, so that the next lvsd can follow a rename. Empty while nothing needs them.
     std::vector<engine::KnownService> services;
     std::vector<model::RouterIdentity> routers;
-    std::vector<engine::KnownChoice> choices;  // they outlive a boot, too
+    std::vector<engine::KnownChoice> choices;  // they outlive a boot, too, like the next two
+    std::set<engine::ServerId> rivals;         // Primaries::rivals()
+    std::set<flows::Target> answering;         // see AnsweringTargets
 
     // The changes that lvsd has made to this machine since its boot.
     ipvs::Owned owned;

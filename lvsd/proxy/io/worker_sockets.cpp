@@ -128,7 +128,9 @@ void Proxy::add_client(Listener& listener, Fd fd, const Endpoint& from) {
 
     // A service that has connected to itself would do so for ever.
     const bool is_loop = client.is_tcp() && is_wildcard && is_server_of(*client.config, client.local);
-    if (is_loop || (socket.certificates && !socket.tls) || !watch(socket, kStream))
+    if (is_loop)
+        balancer_->on_loop(client);
+    else if ((socket.certificates && !socket.tls) || !watch(socket, kStream))
         balancer_->on_failed(client, {}, false);
     else if (!socket.owes_header && !socket.tls)
         balancer_->on_open(client, false);

@@ -221,19 +221,25 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
                       std::vector<events::Event>& out) {
     auto former = std::exchange(services_, {});
     auto former_hung = std::exchange(hung_, {});
+    auto former_silent = std::exchange(silent_, {});
     for (const auto* status : engine.service_list()) {
         const auto& config = *status->config;
         if (!config.runs_on(model::Planes::proxy) || status->is_leaving) continue;
 
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
+        const auto total_of_part = [&](std::uint64_t part) { return total_of(config.name, part); };
         if (!config.runs_on(model::Planes::http)) {
             if (auto* whole = step.sample(proxy::kWholeService)) judge_failure(*whole, false);
+
+            auto& silent = silent_[config.name];
+            silent = std::move(former_silent[config.name]);
+            silent.update(now, *status, total_of_part);
             continue;
         }
 
         auto& hung = hung_[config.name];
         hung = std::move(former_hung[config.name]);
-        hung.update(now, *status, [&](std::uint64_t part) { return total_of(config.name, part); });
+        hung.update(now, *status, total_of_part);
         std::set<std::uint32_t> used;
         for (const auto& route : config.routes)
             if (step.update_route(route, hung)) used.insert(std::get<model::ToPool>(route.action).pool);
@@ -246,7 +252,14 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
         for (const auto& [key, part] : parts)
             if (!part.fault.empty() || part.ejected_until || part.is_failing)
                 found.emplace_back(service, key, part.ejected_until.has_value());
+    for (const auto& [service, silent] : silent_)
+        if (silent.stall()) found.emplace_back(service, proxy::stats_key(*silent.stall()->server), false);
     outliers_.set(std::move(found));
+}
+
+std::optional<model::Stall> Outliers::stall(const std::string& service) const {
+    const auto found = silent_.find(service);
+    return found != silent_.end() ? found->second.stall() : std::nullopt;
 }
 
 const Outliers::Part* Outliers::find(const std::string& service, std::uint64_t part) const {

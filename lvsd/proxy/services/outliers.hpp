@@ -28,6 +28,7 @@
 #include "lvsd/balancing/engine/engine.hpp"
 #include "lvsd/director/versioned.hpp"
 #include "lvsd/proxy/services/hung_servers.hpp"
+#include "lvsd/proxy/services/silent_servers.hpp"
 #include "lvsd/proxy/stats.hpp"
 #include "lvsd/status/events.hpp"
 #include "lvsd/status/status.hpp"
@@ -58,7 +59,7 @@ public:
     // is ejected, or is no outlier any more.
     void update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
 
-    // Rises when a failure, a fault or an ejection begins or ends.
+    // Rises when a failure, a fault, a stall or an ejection begins or ends.
     [[nodiscard]] std::uint64_t generation() const { return outliers_.generation; }
 
     // Returns the state of a part as of the last update(), or null if it is unknown or has had no request.
@@ -67,6 +68,9 @@ public:
     // Returns true if the route or the whole service fails by the rules above. It is false for a server or an unknown
     // part.
     [[nodiscard]] bool is_failing(const std::string& service, std::uint64_t part) const;
+
+    // Returns the stall of a server of this service in TCP or TLS mode; see SilentServers.
+    [[nodiscard]] std::optional<model::Stall> stall(const std::string& service) const;
 
     // Returns the sum of the part's recent requests. It is zero for an unknown part.
     [[nodiscard]] proxy::Counts recent(const std::string& service, std::uint64_t part) const;
@@ -84,6 +88,7 @@ private:
     using Outlier = std::tuple<std::string, std::uint64_t, bool>;  // its service, its part, and whether it is ejected
     std::map<std::string, std::map<std::uint64_t, Part>> services_;
     std::map<std::string, HungServers> hung_;
+    std::map<std::string, SilentServers> silent_;
     Versioned<std::vector<Outlier>> outliers_;
 };
 

@@ -133,6 +133,19 @@ def test_the_loser_is_deposed_also_if_the_old_choice_wins(cluster):
     assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
 
 
+def test_a_rival_is_deposed_also_if_lvsd_restarts_during_the_doubt(cluster):
+    redis(cluster["s1"])
+    second = redis(cluster["s2"])
+    director = Director(cluster["d1"], CONFIG).start()
+    wait_alert(director, "two-primaries")
+    director.stop()
+
+    second.stop()
+    director.start()
+    wait_for(lambda: writes(director), 30, "s1 takes writes")
+    assert [each["deposed"] for each in director.status()["services"][0]["servers"]] == [False, True]
+
+
 def test_a_new_service_does_not_guess_after_its_checks_were_tried(cluster):
     redis(cluster["s1"])
     redis(cluster["s2"])

@@ -463,6 +463,12 @@ def test_a_service_on_all_addresses_does_not_connect_to_itself_for_ever(rig):
     assert "is this service itself" in rig.cluster["d1"].run(["lvsd", "--check", "--config", director.config]).stderr
 
 
+def test_a_service_that_is_its_own_server_is_not_called_up_because_its_check_connects(rig):
+    config = service(servers=(D1.address(link=1),), address='address = "*:5432"')
+    director = rig.start(config.replace("port = 9, ", ""))
+    wait_for(lambda: director.status()["services"][0]["state"] == "failing", PATIENCE, "the service is failing")
+
+
 def test_tls_ends_here_also_if_the_server_speaks_first(rig, tmp_path):
     (tmp_path / "site.pem").write_text(make_certificate(tmp_path, "db.example.org"))
     rig.start(service(f'certificates = ["{tmp_path}/site.pem"]'))

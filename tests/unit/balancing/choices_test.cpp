@@ -156,7 +156,7 @@ protected:
     }
 
     cluster::Replica replica{2, "seed"};
-    Primaries primaries{replica, d2.engine, changes};
+    Primaries primaries{replica, d2.engine, changes, {}};
 };
 
 TEST_F(TwoClaims, AChoiceWithoutClientsDeposesNobody) {

@@ -164,6 +164,7 @@ private:
         const bool is_lost = fault == Fault::data || (fault == Fault::large_requests && packet.length > 1000);
         const auto arrived = send(*opened + round_trip, packet, 200ms + round_trip, is_lost);
         if (!arrived && has_timeouts_) acknowledge_timeout(*opened + 4s, packet);
+        if (arrived && fault == Fault::responses && is_impatient_) give_up(*arrived + 2s, packet);
         if (!arrived || is_one_way_ || fault == Fault::responses) return;
 
         // A slow response is no fault, even if all are slow for a while.
@@ -177,6 +178,18 @@ private:
         packet.sequence += std::exchange(packet.length, 0);
         ++packet.acknowledgment;
         wire_.emplace(time, packet);
+    }
+
+    // The client closes, and then the server does.
+    void give_up(Time time, Packet packet) {
+        packet.sequence += std::exchange(packet.length, 0);
+        packet.is_fin = true;
+        wire_.emplace(time, packet);
+
+        packet.is_fin = false;
+        ++packet.sequence;
+        ++packet.acknowledgment;
+        wire_.emplace(time + 10ms, packet);
     }
 
     // A large response has two full segments and a rest. If only the rest arrives, the client says so with SACK.
@@ -273,6 +286,7 @@ private:
     unsigned loss_percent_ = pick(3);
     bool drops_path_checks_ = pick(4) == 0;  // as a stateful firewall of the director does
     Match match_ = is_udp_ || pick(2) == 0 ? Match::address : static_cast<Match>(1 + pick(2));
+    bool is_impatient_ = pick(2) == 0;
     Endpoint vip_{host(0, 10), 5000};
     Rig rig_{config(), false};
 

@@ -9,6 +9,7 @@
 
 #include "checkers/io/client.hpp"
 #include "lvsd/balancing/clients/blocks.hpp"
+#include "lvsd/balancing/flows/answering_targets.hpp"
 #include "lvsd/balancing/servers/primaries.hpp"
 #include "lvsd/balancing/servers/shared_drains.hpp"
 #include "lvsd/base/codec.hpp"
@@ -124,6 +125,7 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("checks-ended", ChecksEnded{1, "no"});
     expect_stable<Message>("report", Report{1, 2s, "value"});
     expect_stable("report-drains", DrainReport{{{"web", kEnd, model::Forward::tun, true, 1s}}});
+    expect_stable("report-answers", AnswerReport{{{{kEnd, false}, true}, {{kEnd, true}, false}}});
     expect_stable<Message>("ask-clients", AskClients{1, "web", "bytes", 2});
     expect_stable<Message>("clients-listed", ClientsListed{1, {{2, 3, 4, 5, 6, 7, 8, 9}}, false});
     expect_stable("report-status", StatusReport{some_member_report()});
@@ -262,6 +264,14 @@ TEST(Stable, TheHandoff) {
     read.handoff.orders = cluster::encode(cluster::decode<cluster::SetState>(read.handoff.orders).value());
     EXPECT_EQ(read.damage, "");
     EXPECT_TRUE(read.handoff == handoff);
+}
+
+TEST(Stable, WhatTheTrafficAndTheChecksHaveTaught) {
+    Handoff handoff;
+    handoff.rivals = {{"db", kEnd}};
+    handoff.answering = {{kEnd, false}, {kEnd, true}};
+    const auto text = recorded("handoff-learnt", print_handoff(handoff, {"boot", 0}));
+    EXPECT_TRUE(parse_handoff(text, {"next boot", 0}).handoff == handoff);
 }
 
 TEST(Stable, TheListsOfServers) {

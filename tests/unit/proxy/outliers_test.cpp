@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "checkers/checkers.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/proxy/services/proxied_services.hpp"
@@ -95,6 +97,45 @@ TEST_F(RoutedSite, WaitingRequestsAreAFailureAndOpenStreamsAreNot) {
     EXPECT_FALSE(fails_after(25, 1, 0));
     EXPECT_TRUE(fails_after(10, 1, 0));
     EXPECT_FALSE(fails_after(1, 1, 1));
+}
+
+// Three servers behind the TCP proxy. Each second, each of them may get a client of this service's kind, and a monitor
+// that only connects. Some servers hang from the tenth second on.
+TEST_F(RoutedSite, OnlyAServerThatHangsBesideOneThatAnswersHasAStall) {
+    enum class Clients : std::uint8_t { ask, only_send, upload_on_one_connection, none };
+    configure("forward = 'proxy'\nservers = ['10.0.0.1:1', '10.0.0.1:2', '10.0.0.1:3']");
+    const auto& servers = engine.service("site")->servers;
+
+    for (unsigned seed = 1; seed <= 300; ++seed) {
+        SCOPED_TRACE(testing::Message() << "seed " << seed);
+        std::mt19937 random(seed);
+        const auto clients = static_cast<Clients>(random() % 4);
+        const std::size_t hung = random() % 4;
+        outliers = {};
+        totals.clear();
+
+        for (unsigned second = 0; second < 60; ++second) {
+            for (std::size_t i = 0; i < servers.size(); ++i) {
+                const bool has_client = clients != Clients::none && random() % 4 != 0;
+                const bool is_upload = clients == Clients::upload_on_one_connection && i == 0;
+                const bool has_monitor = !is_upload && random() % 3 == 0;
+                const bool answers = clients != Clients::only_send && !is_upload && (i >= hung || second < 10 + i);
+
+                const proxy::Flow flow{.opened = 0U + has_monitor + (has_client && (!is_upload || second == 0)),
+                                       .in_bytes = has_client ? 100U : 0U,
+                                       .out_bytes = has_client && answers ? 100U : 0U};
+                totals[proxy::stats_key(servers[i].address)].flow.add(flow);
+                totals[proxy::kWholeService].flow.add(flow);
+            }
+            outliers.update(now += 1s, engine, total_of, events);
+        }
+
+        const std::size_t first_that_answers = clients == Clients::ask ? 0 : 1;
+        const bool expects_answers = clients == Clients::ask || clients == Clients::upload_on_one_connection;
+        const auto stall = outliers.stall("site");
+        ASSERT_EQ(stall.has_value(), expects_answers && first_that_answers < hung && hung < servers.size());
+        if (stall) EXPECT_EQ(stall->server, servers[first_that_answers].address);
+    }
 }
 
 TEST_F(RoutedSite, ShowsAFailingAndASlowServerAndForgetsThemWhenTheyRecover) {
