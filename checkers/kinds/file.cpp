@@ -73,7 +73,9 @@ public:
         if (file.error == EFBIG) return unclear("the file has more than 4 KiB");
         if (file.error != 0) return when_unreadable(file.error);
 
-        return evaluate_line(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
+        // A director cannot be drained in part, so for a tracker "drain" and "maint" mean down.
+        const auto verdict = evaluate_line(std::string_view(file.text).substr(0, file.text.find_first_of("\r\n")));
+        return plan_.is_tracker && verdict.advice != Advice::none ? Verdict::bad(verdict.reason) : verdict;
     }
 
 private:

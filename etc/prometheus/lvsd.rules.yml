@@ -18,7 +18,7 @@ groups:
     interval: 15s
     rules:
       # The kind is no label, because it can change while the outage lasts. A director without the cluster's key knows the
-      # kind of the other one's outage, but not its service.
+      # kind of the other one's outage, but not its service. The service "*" stands for several that have failed together.
       - alert: LvsdOutage
         expr: >-
           group by (job, cluster, service) (lvsd_outage{harm="now", service!=""}
@@ -27,7 +27,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            Clients{{ with $labels.service }} of {{ . }}{{ end }} fail
+            Clients{{ with $labels.service }} of {{ if eq . "*" }}several services{{ else }}{{ . }}{{ end }}{{ end }} fail
             {{- with printf "lvsd_outage{harm='now',cluster='%s',service='%s'}" $labels.cluster $labels.service | query }}:
             {{ . | first | label "kind" }}{{ end }}
           description: "Run lvsctl doctor on any director. Its first line names the cause."

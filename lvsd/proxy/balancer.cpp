@@ -170,7 +170,7 @@ void Balancer::on_received(Connection& connection, std::string_view bytes) {
             return;
         }
         server.was_idle = false;
-        server.silent_since.reset();
+        end_silence(server);
     }
 
     const auto limit = connection.codec->stream_limit();
@@ -351,6 +351,7 @@ void Balancer::on_spliced(Connection& from, std::size_t size) {
         exchange.client.flow.in_bytes += size;
         on_event(exchange.client, {exchange.stream.client().id, http::Data{{}, size}});
     } else {
+        end_silence(*exchange.server);
         on_event(*exchange.server, {exchange.server_stream, http::Data{{}, size}});
     }
     decode_unread(from);

@@ -292,6 +292,7 @@ private:
     static void unlist(ServerConnection& server);
     static void count(Exchange& exchange);
     void count_upload(Exchange& exchange, bool is_uploading);
+    void end_silence(ServerConnection& server);
     void count_response(Exchange& exchange, std::optional<int> status);
     void on_second(ServerConnection& server);
 

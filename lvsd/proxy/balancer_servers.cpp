@@ -369,6 +369,13 @@ void Balancer::count_upload(Exchange& exchange, bool is_uploading) {
     ++(is_uploading ? flow.opened : flow.closed);
 }
 
+// The server has sent bytes. A tunnel has no responses, so its first byte counts as one.
+void Balancer::end_silence(ServerConnection& server) {
+    const auto since = std::exchange(server.silent_since, std::nullopt);
+    const bool is_tunnel = server.home == nullptr;
+    if (since && is_tunnel) server.opener->counts[server.key].duration.observe(now_ - *since);
+}
+
 // `status` is 0 if the server has failed, and absent if the client has left.
 void Balancer::count_response(Exchange& exchange, std::optional<int> status) {
     if (!exchange.asked) return;

@@ -51,6 +51,7 @@ struct Counts {
     std::array<std::uint64_t, 6> responses{};
     // For a route: from the first byte of the request to the last byte of the response.
     // For a server in a pool: how long the request has waited for the head of the response, even in vain.
+    // For a server in TCP or TLS mode: how long a connection has waited for its first byte, if one has come.
     Histogram duration{};
     // A route counts its requests, a pool those that ended in its queue, and a TCP or TLS service its connections.
     FailureCounts failures{};

@@ -71,6 +71,7 @@ enum class AlertKind : std::uint8_t {
     overloaded,
     sentinel,
     no_master,
+    gateway,
 };
 
 // The harm that an alert stands for. An earlier one can be the cause of a later one. All but `warning` are urgent.
@@ -168,6 +169,7 @@ inline constexpr std::array kAlertKinds{
     AlertKindRow{AlertKind::sentinel, "sentinel", Impact::warning},
     AlertKindRow{AlertKind::no_master, "no-master", Impact::director, "virtual routers have no master",
                  "lvsctl routers"},
+    AlertKindRow{AlertKind::gateway, "gateway", Impact::clients},
 };
 constexpr auto& words(AlertKind) {
     return kAlertKinds;

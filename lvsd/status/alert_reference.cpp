@@ -112,7 +112,7 @@ constexpr std::array kAlertMeanings{
                  "outside the `networks` that the file allows. Or a provider gives the directors different lists."},
     AlertMeaning{AlertKind::no_answers,
                  "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
-                 "firewall, a dead gateway, a server that hangs, and `max_connections`."},
+                 "firewall, servers that hang, and `max_connections`."},
     AlertMeaning{AlertKind::source_port_exhausted,
                  "In the last hour, clients were refused because full NAT had no source port left for a server."},
     AlertMeaning{AlertKind::source_blocked,
@@ -139,6 +139,9 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::sentinel,
                  "A Sentinel of a redis check names no primary, so the other Sentinels may lose their majority."},
     AlertMeaning{AlertKind::no_master, "A virtual router is held, and no other director is ready to be its master."},
+    AlertMeaning{
+        AlertKind::gateway,
+        "No gateway of a virtual router's network answers this director, so it cannot serve the clients behind one."},
 };
 static_assert(std::ranges::equal(kAlertMeanings, kAlertKinds, {}, &AlertMeaning::kind, &AlertKindRow::value),
               "each kind of alert needs a meaning, in the order of kAlertKinds");

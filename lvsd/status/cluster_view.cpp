@@ -51,9 +51,12 @@ DirectorReport summary_from(const Peer& peer) {
     return summary;
 }
 
-// Servers that pass their checks serve nobody while no director has the address.
+// Servers that pass their checks serve nobody while a fault keeps every director from the address.
 void mark_services_without_master(Snapshot& view) {
-    if (!std::ranges::contains(view.daemon.alerts, AlertKind::no_master, &Alert::kind)) return;
+    const auto stops_directors = [](const Alert& alert) {
+        return alert.affects_clients && impact_of(alert) == Impact::director;
+    };
+    if (std::ranges::none_of(view.daemon.alerts, stops_directors)) return;
 
     for (std::size_t position = 0; position < view.services.size(); ++position)
         if (view.services[position].served_by.empty())
@@ -162,7 +165,7 @@ Snapshot ClusterView::merge(const Snapshot& own) {
     }
 
     view.daemon.alerts = join_alerts(view.cluster.reports, summaries, view.services);
-    mark_services_without_master(view);
+    if (std::ranges::none_of(summaries, &DirectorReport::has_clients)) mark_services_without_master(view);
     view.daemon.totals = totals_of(view.services);
     return view;
 }

@@ -59,10 +59,19 @@ bool affects_clients(const Alert& alert, const std::vector<std::string>& masters
     return serving.empty() || std::ranges::find_first_of(alert.directors, serving) != alert.directors.end();
 }
 
+// A warning about a service also stands below an outage that has begun with another service.
+bool belongs_to(const std::vector<Alert>& outage, const Alert& alert) {
+    if (explains(outage.front(), alert)) return true;
+    if (alert.is_urgent || alert.service.empty()) return false;
+
+    const auto is_about_it = [&alert](const Alert& each) { return each.is_urgent && each.service == alert.service; };
+    return std::ranges::any_of(outage, is_about_it);
+}
+
 std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
     std::vector<std::vector<Alert>> outages;
     for (auto& alert : alerts) {
-        const auto is_its_outage = [&alert](const auto& outage) { return explains(outage.front(), alert); };
+        const auto is_its_outage = [&alert](const auto& outage) { return belongs_to(outage, alert); };
         const auto outage = std::ranges::find_if(outages, is_its_outage);
         alert.is_secondary = outage != outages.end();
         (alert.is_secondary ? *outage : outages.emplace_back()).push_back(std::move(alert));

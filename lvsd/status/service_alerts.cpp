@@ -49,9 +49,9 @@ public:
             alert.service = service.name;
 
         if (failure_) mark_as_failing(service, *failure_);
-        if (service.state == ServiceState::up && has_two_primaries_) {
+        if (service.state == ServiceState::up && flaw_) {
             service.state = ServiceState::degraded;
-            service.reason += "; but several say that they are the primary";
+            service.reason += "; but " + *flaw_;
         }
     }
 
@@ -73,6 +73,7 @@ private:
             is_starting |= server.state == ServerState::starting;
             check_server(service, server);
             check_role(service, server);
+            check_silence(service, server);
         }
 
         check_primaries(service);
@@ -88,6 +89,20 @@ private:
             add_unserved(service, nullptr, service.reason);
         else if (service.is_active)
             check_weights(service);
+    }
+
+    // One odd client can cause this, so it is only a warning. A Stall has several clients, and an alert of its own.
+    void check_silence(const Service& service, const Server& server) {
+        if (server.unanswered == 0 || service.stall) return;
+
+        flaw_ = server.title() + " answers no client";
+        if (count(AlertKind::server_outlier))
+            add(AlertKind::server_outlier, {},
+                fmt::format("server {} of {} answers no client, although its neighbours do", server.title(),
+                            service.name),
+                "it takes connections and data, and may hang",
+                fmt::format("lvsctl drain '{}/{}'  # and give it a check that needs an answer", service.name,
+                            to_string(server.address)));
     }
 
     void check_role(const Service& service, const Server& server) {
@@ -132,7 +147,7 @@ private:
         }
         if (primaries.size() < 2 || !service.routes.empty()) return;
 
-        has_two_primaries_ = true;
+        flaw_ = "several say that they are the primary";
         if (!count(AlertKind::two_primaries)) return;
         add(AlertKind::two_primaries, {},
             fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
@@ -245,7 +260,7 @@ private:
 
     const WallTime now_;
     std::optional<std::string> failure_;  // the first reason why its clients fail
-    bool has_two_primaries_ = false;
+    std::optional<std::string> flaw_;     // why it is degraded, although all servers pass their checks
 };
 
 }  // namespace

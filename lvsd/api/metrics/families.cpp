@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/api/metrics/families.hpp"
 
+#include <ranges>
 #include <set>
+#include <span>
 
 #include "lvsd/status/field_table.hpp"
 
@@ -20,12 +22,24 @@ void add_limit(Samples& out, const DaemonRow& row, std::uint64_t status::LimitSt
 
 // ---- lvsd as a whole
 
+// An outage of several services must not be routed or silenced as that of the first one.
+std::string service_of(std::span<const status::Alert> outage) {
+    const auto& first = outage.front().service;
+    const auto is_about_another = [&first](const status::Alert& alert) {
+        return alert.is_urgent && !alert.service.empty() && alert.service != first;
+    };
+    return !first.empty() && std::ranges::any_of(outage, is_about_another) ? "*" : first;
+}
+
 void add_outages(Samples& out, const DaemonRow& row) {
+    const auto continues = [](const status::Alert&, const status::Alert& next) { return next.is_secondary; };
     std::set<std::string> outages;
-    for (const auto& alert : row.stats.cluster_alerts)
-        if (alert.is_urgent && !alert.is_secondary)
-            outages.insert(label("kind", to_string(alert.kind)) + "," + label("service", alert.service) + "," +
-                           label("harm", alert.affects_clients ? "now" : "later"));
+    for (const auto outage : row.stats.cluster_alerts | std::views::chunk_by(continues)) {
+        const auto& first = outage.front();
+        if (first.is_urgent)
+            outages.insert(label("kind", to_string(first.kind)) + "," + label("service", service_of(outage)) + "," +
+                           label("harm", first.affects_clients ? "now" : "later"));
+    }
 
     for (const auto& labels : outages)
         out.add(1, labels);

@@ -6,7 +6,7 @@
 namespace lvs::director {
 namespace {
 
-void apply_report(const AnswerReport& report, std::set<flows::Target>& answering) {
+void apply_report(const AnswerReport& report, std::set<flows::ServiceTarget>& answering) {
     for (const auto& [target, answers_all] : report.answers_all) {
         if (answers_all)
             answering.insert(target);
@@ -17,14 +17,14 @@ void apply_report(const AnswerReport& report, std::set<flows::Target>& answering
 
 }  // namespace
 
-void AnsweringTargets::learn(const flows::Target& target, bool answers_all) {
+void AnsweringTargets::learn(const flows::ServiceTarget& target, bool answers_all) {
     const auto known = own_.value.answers_all.find(target);
     if (known == own_.value.answers_all.end() || known->second != answers_all)
         own_.edit().answers_all[target] = answers_all;
 }
 
 void AnsweringTargets::update(Time now, std::uint64_t config_generation,
-                              const std::function<bool(const flows::Target&)>& is_watched) {
+                              const std::function<bool(const flows::ServiceTarget&)>& is_watched) {
     if (!joined_.catch_up(config_generation + own_.generation + reports_.generation<AnswerReport>())) return;
 
     std::erase_if(own_.value.answers_all, [&](const auto& entry) { return !is_watched(entry.first); });

@@ -16,21 +16,24 @@ namespace lvs::director {
 
 struct AnswerReport {
     static constexpr cluster::Subject kSubject = cluster::Subject::answers;
-    std::map<flows::Target, bool> answers_all;  // only the targets whose answers the sender has seen itself
+    std::map<flows::ServiceTarget, bool> answers_all;  // only the targets whose answers the sender has seen itself
 };
 
 class AnsweringTargets {
 public:
     AnsweringTargets(cluster::Reports& reports, HandoffWriter& handoff) : reports_(reports), handoff_(handoff) {}
 
-    [[nodiscard]] bool contains(const flows::Target& target) const { return handoff_->answering.contains(target); }
+    [[nodiscard]] bool contains(const flows::ServiceTarget& target) const {
+        return handoff_->answering.contains(target);
+    }
 
     // Notes what the own samples show of a target.
-    void learn(const flows::Target& target, bool answers_all);
+    void learn(const flows::ServiceTarget& target, bool answers_all);
 
     // Reports the own knowledge, and adds that of the members. `is_watched` is false for the targets to forget; it may
     // change only with `config_generation`.
-    void update(Time now, std::uint64_t config_generation, const std::function<bool(const flows::Target&)>& is_watched);
+    void update(Time now, std::uint64_t config_generation,
+                const std::function<bool(const flows::ServiceTarget&)>& is_watched);
 
 private:
     cluster::Reports& reports_;

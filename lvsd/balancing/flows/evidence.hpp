@@ -62,6 +62,8 @@ public:
     // Notes an answer in the sample of time `now`. `is_selective`: its server has left other clients without one.
     void add(Time now, bool is_selective);
 
+    [[nodiscard]] std::uint64_t samples() const { return samples_; }  // with an answer
+
     // Sets the result of is_rarely_selective() for the time before the first answer.
     void assume(bool is_rarely_selective) { assumption_ = is_rarely_selective; }
 
@@ -86,6 +88,9 @@ public:
 
     // Returns whether the service answers every client, so that its silence is a fault.
     [[nodiscard]] bool owes_answers() const;
+
+    // Returns whether that rests on enough samples to be remembered, and to be told to others.
+    [[nodiscard]] bool has_many_answers() const { return answers_.samples() >= 3; }
 
     // Sets what earlier lvsd or other directors know of that. It counts until a sample has an answer.
     void expect_answers(bool owes_answers) { answers_.assume(owes_answers); }

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -27,6 +29,8 @@ struct Target {
     bool is_udp = false;  // otherwise TCP
     friend auto operator<=>(const Target&, const Target&) = default;
 };
+
+using ServiceTarget = std::pair<std::string, Target>;  // with the name of its service
 
 struct Request {
     struct Entry {

@@ -2,6 +2,7 @@
 #include "lvsd/balancing/flows/flow_monitor.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <ranges>
 #include <tuple>
 #include <utility>
@@ -98,7 +99,7 @@ bool is_in_use(const engine::ServiceStatus& service, const Endpoint& address) {
 void FlowMonitor::update(Time now) {
     if (resolution_.catch_up(config_.resolutions())) follow_config();
     if (resolution_.has_seen_any())
-        answering_.update(now, config_.resolutions(), [this](const auto& target) { return watched_.contains(target); });
+        answering_.update(now, config_.resolutions(), std::bind_front(&FlowMonitor::watches, this));
     if (!has_come(deadline(), now)) return;
 
     auto effect = next_sample(now);
@@ -127,6 +128,11 @@ void FlowMonitor::follow_config() {
     if (watched_.empty()) stalls_.set({});
 }
 
+bool FlowMonitor::watches(const flows::ServiceTarget& target) const {
+    const auto found = watched_.find(target.second);
+    return found != watched_.end() && found->second.services.contains(target.first);
+}
+
 bool FlowMonitor::Watched::may_stall() const {
     return std::ranges::any_of(services | std::views::values, &flows::Evidence::may_stall);
 }
@@ -151,7 +157,7 @@ SampleFlows FlowMonitor::next_sample(Time now) {
         watched.last_requested = now;
         effect.request.targets.push_back({target, watched.sparsity});
         for (auto& [service, evidence] : watched.services) {
-            evidence.expect_answers(answering_.contains(target));
+            evidence.expect_answers(answering_.contains({service, target}));
             effect.needs_servers |= evidence.has_failing_servers() || paths_.is_checking(service);
         }
     }
@@ -224,7 +230,7 @@ void FlowMonitor::add_evidence(Time now, const std::vector<ServiceFlow>& flows) 
 
     for (const auto& [flow, service, server, evidence] : flows) {
         evidence.add_success(now, flow, server);
-        if (flow.request.passed && flow.response.passed) answering_.learn(evidence.target(), evidence.owes_answers());
+        if (evidence.has_many_answers()) answering_.learn({service.name, evidence.target()}, evidence.owes_answers());
         if (!flow.request.passed) continue;
 
         paths_.on_served(service.name);

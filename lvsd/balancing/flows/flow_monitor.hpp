@@ -52,6 +52,7 @@ private:
     };
 
     void follow_config();
+    [[nodiscard]] bool watches(const flows::ServiceTarget& target) const;
     [[nodiscard]] bool has_stalled_clients() const;
     [[nodiscard]] SampleFlows next_sample(Time now);
     void fit_to_budget(const flows::Request& request, const flows::Sample& sample);

@@ -13,7 +13,7 @@ namespace lvs::model {
 // A packet of several clients does not arrive, and no such packet gets through.
 struct Stall {
     enum class Packet : std::uint8_t { syn, segment, large_segment, response, part_of_response, datagram };
-    Endpoint address{};  // the service's; unset if the counters of lvsd-proxy show the stall
+    Endpoint address{};  // the service's
     Packet packet = Packet::syn;
     std::uint64_t clients = 0;         // at least so many
     std::optional<Endpoint> server{};  // one that has got such clients; absent: IPVS does not know them

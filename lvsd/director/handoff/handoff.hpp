@@ -54,7 +54,7 @@ struct Handoff {
     std::vector<model::RouterIdentity> routers;
     std::vector<engine::KnownChoice> choices;  // they outlive a boot, too, like the next two
     std::set<engine::ServerId> rivals;         // Primaries::rivals()
-    std::set<flows::Target> answering;         // see AnsweringTargets
+    std::set<flows::ServiceTarget> answering;  // see AnsweringTargets
 
     // The changes that lvsd has made to this machine since its boot.
     ipvs::Owned owned;

@@ -54,8 +54,7 @@ bool TrackerChecks::on_result(const CheckResult& result) {
     const auto& verdict = result.verdict;
     const bool lacks_role = model::asks_for_primary(found->first) && model::is_obstacle(verdict.finding.condition) &&
                             verdict.finding.role != model::ReportedRole::primary;
-    const bool wants_no_clients = verdict.weight_percent == 0;  // "drain", "maint" or "0%"
-    const bool good = verdict.up && !lacks_role && !wants_no_clients;
+    const bool good = verdict.up && !lacks_role;
     found->second.result = model::TrackerResult{.good = good, .why = std::string(good ? "" : verdict.reason)};
     if (found->first.kind == "script") {
         found->second.result->output = result.output;

@@ -252,14 +252,18 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
         for (const auto& [key, part] : parts)
             if (!part.fault.empty() || part.ejected_until || part.is_failing)
                 found.emplace_back(service, key, part.ejected_until.has_value());
-    for (const auto& [service, silent] : silent_)
-        if (silent.stall()) found.emplace_back(service, proxy::stats_key(*silent.stall()->server), false);
+    for (const auto& [service, servers] : silent_)
+        for (const auto& [server, connections] : servers.silent())
+            found.emplace_back(service, proxy::stats_key(server), false);
     outliers_.set(std::move(found));
 }
 
-std::optional<model::Stall> Outliers::stall(const std::string& service) const {
-    const auto found = silent_.find(service);
-    return found != silent_.end() ? found->second.stall() : std::nullopt;
+std::uint64_t Outliers::unanswered(const std::string& service, const Endpoint& server) const {
+    const auto servers = silent_.find(service);
+    if (servers == silent_.end()) return 0;
+
+    const auto& silent = servers->second.silent();
+    return silent.contains(server) ? silent.at(server) : 0;
 }
 
 const Outliers::Part* Outliers::find(const std::string& service, std::uint64_t part) const {

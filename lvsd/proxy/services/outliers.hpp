@@ -59,7 +59,7 @@ public:
     // is ejected, or is no outlier any more.
     void update(Time now, const engine::Engine& engine, const ProxyTotals& total_of, std::vector<events::Event>& out);
 
-    // Rises when a failure, a fault, a stall or an ejection begins or ends.
+    // Rises when a failure, a fault, a silence or an ejection begins or ends.
     [[nodiscard]] std::uint64_t generation() const { return outliers_.generation; }
 
     // Returns the state of a part as of the last update(), or null if it is unknown or has had no request.
@@ -69,8 +69,8 @@ public:
     // part.
     [[nodiscard]] bool is_failing(const std::string& service, std::uint64_t part) const;
 
-    // Returns the stall of a server of this service in TCP or TLS mode; see SilentServers.
-    [[nodiscard]] std::optional<model::Stall> stall(const std::string& service) const;
+    // Returns the connections that a silent server in TCP or TLS mode has not answered (see SilentServers); 0 for any other.
+    [[nodiscard]] std::uint64_t unanswered(const std::string& service, const Endpoint& server) const;
 
     // Returns the sum of the part's recent requests. It is zero for an unknown part.
     [[nodiscard]] proxy::Counts recent(const std::string& service, std::uint64_t part) const;

@@ -447,6 +447,7 @@ void show_routes(const engine::ServiceStatus& status, const ProxyTotals& total_o
         add_traffic(server.traffic, total);
         server.active_connections += static_cast<std::uint32_t>(total.active);
         server.sessions += total.sessions;
+        if (server.unanswered == 0) server.unanswered = outliers.unanswered(config.name, server.address);
         out.sessions += total.sessions;
         to_servers += total.active;
     }

@@ -16,50 +16,52 @@ constexpr Duration kSilenceIsForgotten = std::chrono::minutes(1);
 
 void SilentServers::update(Time now, const engine::ServiceStatus& status, const HungServers::Totals& total_of) {
     const auto whole = total_of(proxy::kWholeService).flow;
-    const bool is_idle = std::exchange(seen_, whole) == whole;
-    if (is_idle && !stall_) return;
+    const bool is_idle = std::exchange(flow_, whole) == whole;
+    if (is_idle && silent_.empty()) return;
 
     auto former = std::exchange(servers_, {});
-    stall_.reset();
+    silent_.clear();
     if (status.late != engine::Late::no) return;
 
     for (const auto& each : status.servers) {
-        const auto flow = total_of(proxy::stats_key(each.address)).flow;
-        if (each.effective_weight == 0 || flow.opened == 0) continue;
+        const auto counts = total_of(proxy::stats_key(each.address));
+        if (each.effective_weight == 0 || counts.flow.opened == 0) continue;
 
         // A server that comes into use can have the counts of an earlier time.
-        const auto known = former.find(each.address);
-        auto& server = servers_[each.address] = known != former.end() ? known->second : Server{flow, std::nullopt};
-        read_counters(now, server, flow);
+        servers_.insert(former.extract(each.address));
+        auto& server = servers_.try_emplace(each.address, counts.flow, counts.duration.count()).first->second;
+        read_counters(now, server, counts);
     }
 
-    for (const auto& [address, server] : servers_) {
-        if (!server.silence || !is_stall(*server.silence)) continue;
-
-        stall_ = {.packet = model::Stall::Packet::response, .clients = server.silence->connections, .server = address};
-        return;
-    }
+    for (const auto& [address, server] : servers_)
+        if (server.silence && is_telling(*server.silence)) silent_[address] = server.silence->connections;
 }
 
-void SilentServers::read_counters(Time now, Server& server, const proxy::Flow& flow) {
-    const auto before = std::exchange(server.seen, flow);
+void SilentServers::read_counters(Time now, Server& server, const proxy::Counts& counts) {
+    const auto before = std::exchange(server.flow, counts.flow);
+    const auto answered_before = std::exchange(server.answered, counts.duration.count());
+    if (server.answered > answered_before) {
+        answers_ += server.answered - answered_before;
+        last_answer_ = now;
+    }
+
     auto& silence = server.silence;
     if (silence && now - silence->last_data >= kSilenceIsForgotten) silence.reset();
 
-    if (flow.out_bytes != before.out_bytes) {
-        last_answer_ = now;
+    if (server.flow.out_bytes != before.out_bytes) {
         silence.reset();
-    } else if (flow.in_bytes > before.in_bytes) {
-        if (!silence) silence = {.first_data = now};
+    } else if (server.flow.in_bytes > before.in_bytes) {
+        if (!silence) silence = {.first_data = now, .answers_before = answers_};
         silence->last_data = now;
-        silence->connections += flow.opened - before.opened;
+        silence->connections += server.flow.opened - before.opened;
     }
 }
 
-// Servers that answer nobody may be meant to, like those of syslog.
-bool SilentServers::is_stall(const Silence& silence) const {
+// If no server answers new connections, they may be meant not to, like those of syslog or of long polling.
+bool SilentServers::is_telling(const Silence& silence) const {
     const bool has_lasted = silence.last_data - silence.first_data >= kLastingSilence;
-    const bool others_answer = last_answer_ - silence.first_data >= kLastingSilence;
+    const bool others_answer =
+        answers_ - silence.answers_before >= kEnoughConnections && last_answer_ - silence.first_data >= kLastingSilence;
     return has_lasted && others_answer && silence.connections >= kEnoughConnections;
 }
 

@@ -317,10 +317,8 @@ ServiceFacts facts_of(const engine::ServiceStatus& status, const Readings& readi
     if (readings.failed_clients != nullptr) facts.exhaustions = readings.failed_clients->exhaustions();
     if (readings.maglev != nullptr) facts.maglev = readings.maglev->of(status.keys);
     if (readings.late_binding != nullptr) facts.late_binding = readings.late_binding->shown(status);
-    if (readings.outliers != nullptr && config.runs_on(model::Planes::proxy)) {
+    if (readings.outliers != nullptr && config.runs_on(model::Planes::proxy))
         facts.outliers = readings.outliers->generation();
-        if (!facts.stall) facts.stall = readings.outliers->stall(config.name);
-    }
     return facts;
 }
 

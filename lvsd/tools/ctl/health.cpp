@@ -20,7 +20,7 @@ bool is_own_failure(const status::Alert& alert) {
     constexpr std::array kElsewhere{
         Kind::no_standby, Kind::service_down,          Kind::two_primaries,  Kind::deposed,        Kind::check_refused,
         Kind::no_answers, Kind::route_failing,         Kind::no_certificate, Kind::config_invalid, Kind::config_fork,
-        Kind::full,       Kind::source_port_exhausted, Kind::data_loss,      Kind::no_master};
+        Kind::full,       Kind::source_port_exhausted, Kind::data_loss,      Kind::no_master,      Kind::gateway};
     return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
 }
 

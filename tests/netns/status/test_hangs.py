@@ -40,7 +40,7 @@ class Site:
         for address in CLIENTS:
             cluster["c1"].run(["ip", "address", "add", address, "dev", "eth0"])
         spawn(cluster["c1"].in_namespace, self._send)
-        wait_for(lambda: self.served > 40, 60, "lvsd has seen answers for several samples")
+        wait_for(lambda: self.served > 75, 60, "lvsd has seen answers for several samples")
 
     def _send(self):
         for address in itertools.cycle(CLIENTS):
@@ -76,8 +76,9 @@ def wait_page(director) -> str:
 def test_one_server_that_hangs_is_named_until_it_answers(site):
     first, second = site.servers
     second.answer = None
-    assert wait_page(site.d1) == f"clients get no response from {HOST}:8002 of app"
-    assert site.d2.status()["services"][0]["state"] == "failing"
+    warning = f"server {HOST}:8002 of app answers no client, although its neighbours do"
+    wait_for(lambda: [each["summary"] for each in site.d2.status()["daemon"]["alerts"]] == [warning], 90, warning, 0.5)
+    assert site.d2.status()["services"][0]["state"] == "degraded"
 
     second.answer = first.answer
     wait_for(lambda: site.d1.alerts() == [], 30, "the alert ends", 0.5)

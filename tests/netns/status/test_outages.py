@@ -14,7 +14,7 @@ import pytest
 
 from labkit.cluster import Cluster
 from labkit.waiting import wait_for
-from netns._sites import CONFIG, NETWORK, PORTS, SLOWLY, VIP, Prometheus, Server, Site, response, servers
+from netns._sites import CONFIG, HOST, NETWORK, PORTS, SLOWLY, VIP, Prometheus, Server, Site, response, servers
 from netns._tls import self_signed
 
 LAB = {"size": "full"}
@@ -55,6 +55,15 @@ def set_web(site, **behaviour):
 
 @outage("site has no server for its clients.*is down.*refused")
 def all_servers_stop(site):
+    for server in site.servers.values():
+        server.stop()
+
+
+@outage("(site|db) has no server for its clients.*is down.*refused", "db")
+def the_host_of_two_services_stops(site):
+    site.servers["db-2"].role = REPLICA
+    site.apply(CONFIG + DATABASE)
+    site.d1.wait_servers("db", {f"{HOST}:8004": "up", f"{HOST}:8005": "standby"}, 60)
     for server in site.servers.values():
         server.stop()
 

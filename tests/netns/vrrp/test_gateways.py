@@ -130,7 +130,7 @@ def test_a_gateway_that_is_silent_for_all_is_one_outage(site):
     site.break_port("c2")
 
     for member in (d1, d2):
-        wait_alert(member, "no gateway answers on eth0")
+        wait_alert(member, "no IPv4 gateway answers on eth0")
     wait_for(lambda: len(d2.status()["daemon"]["alerts"]) == 1, 20, "the directors have joined their alerts")
     assert d2.status()["daemon"]["alerts"][0]["affects_clients"]
     assert site.holders() == ["d1"]

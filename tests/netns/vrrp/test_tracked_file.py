@@ -8,7 +8,7 @@ from labkit.waiting import wait_for
 
 # Each text has another result than the one before it.
 TEXTS = {"failed\n": False, "1\n": True, "stopped\n": False, "\n": True, "0\n": False, "": True, "down # disk": False}
-TEXTS |= {"50%": True, "down maint": False, "UP": True, "drain": False, "ready": True, "DOWN": False}
+TEXTS |= {"0%": True, "down maint": False, "UP": True, "drain": False, "ready": True, "DOWN": False}
 
 
 def test_both_trackers_of_a_file_agree_and_an_unknown_word_is_reported(make_cluster):

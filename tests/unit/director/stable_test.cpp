@@ -125,7 +125,7 @@ TEST(Stable, MessagesOfTheReplicationLink) {
     expect_stable<Message>("checks-ended", ChecksEnded{1, "no"});
     expect_stable<Message>("report", Report{1, 2s, "value"});
     expect_stable("report-drains", DrainReport{{{"web", kEnd, model::Forward::tun, true, 1s}}});
-    expect_stable("report-answers", AnswerReport{{{{kEnd, false}, true}, {{kEnd, true}, false}}});
+    expect_stable("report-answers", AnswerReport{{{{"web", {kEnd, false}}, true}, {{"web", {kEnd, true}}, false}}});
     expect_stable<Message>("ask-clients", AskClients{1, "web", "bytes", 2});
     expect_stable<Message>("clients-listed", ClientsListed{1, {{2, 3, 4, 5, 6, 7, 8, 9}}, false});
     expect_stable("report-status", StatusReport{some_member_report()});
@@ -269,7 +269,7 @@ TEST(Stable, TheHandoff) {
 TEST(Stable, WhatTheTrafficAndTheChecksHaveTaught) {
     Handoff handoff;
     handoff.rivals = {{"db", kEnd}};
-    handoff.answering = {{kEnd, false}, {kEnd, true}};
+    handoff.answering = {{"web", {kEnd, false}}, {"web", {kEnd, true}}};
     const auto text = recorded("handoff-learnt", print_handoff(handoff, {"boot", 0}));
     EXPECT_TRUE(parse_handoff(text, {"next boot", 0}).handoff == handoff);
 }

@@ -99,42 +99,40 @@ TEST_F(RoutedSite, WaitingRequestsAreAFailureAndOpenStreamsAreNot) {
     EXPECT_FALSE(fails_after(1, 1, 1));
 }
 
-// Three servers behind the TCP proxy. Each second, each of them may get a client of this service's kind, and a monitor
-// that only connects. Some servers hang from the tenth second on.
-TEST_F(RoutedSite, OnlyAServerThatHangsBesideOneThatAnswersHasAStall) {
-    enum class Clients : std::uint8_t { ask, only_send, upload_on_one_connection, none };
+// Three servers behind the TCP proxy. Each second, each of them may get a client, and a monitor that only connects. The
+// last one may also have an old connection that talks all the time. The first ones hang from about the tenth second on.
+TEST_F(RoutedSite, OnlyAServerThatHangsBesideOneThatAnswersIsSilent) {
     configure("forward = 'proxy'\nservers = ['10.0.0.1:1', '10.0.0.1:2', '10.0.0.1:3']");
     const auto& servers = engine.service("site")->servers;
 
     for (unsigned seed = 1; seed <= 300; ++seed) {
         SCOPED_TRACE(testing::Message() << "seed " << seed);
         std::mt19937 random(seed);
-        const auto clients = static_cast<Clients>(random() % 4);
+        const bool is_sink = random() % 3 == 0;
+        const bool has_old_connection = random() % 2 == 0;
         const std::size_t hung = random() % 4;
         outliers = {};
         totals.clear();
 
         for (unsigned second = 0; second < 60; ++second) {
             for (std::size_t i = 0; i < servers.size(); ++i) {
-                const bool has_client = clients != Clients::none && random() % 4 != 0;
-                const bool is_upload = clients == Clients::upload_on_one_connection && i == 0;
-                const bool has_monitor = !is_upload && random() % 3 == 0;
-                const bool answers = clients != Clients::only_send && !is_upload && (i >= hung || second < 10 + i);
+                const bool works = i >= hung || second < 10 + i;
+                const bool has_client = random() % 4 != 0;
+                const bool answers = has_client && works && !is_sink;
+                const bool talks = has_old_connection && works && i + 1 == servers.size();
 
-                const proxy::Flow flow{.opened = 0U + has_monitor + (has_client && (!is_upload || second == 0)),
-                                       .in_bytes = has_client ? 100U : 0U,
-                                       .out_bytes = has_client && answers ? 100U : 0U};
-                totals[proxy::stats_key(servers[i].address)].flow.add(flow);
-                totals[proxy::kWholeService].flow.add(flow);
+                proxy::Counts counts{.flow = {.opened = 0U + has_client + (random() % 3 == 0),
+                                              .in_bytes = has_client || talks ? 100U : 0U,
+                                              .out_bytes = answers || talks ? 100U : 0U}};
+                if (answers) counts.duration.observe(1ms);
+                totals[proxy::stats_key(servers[i].address)].add(counts);
+                totals[proxy::kWholeService].flow.add(counts.flow);
             }
             outliers.update(now += 1s, engine, total_of, events);
         }
 
-        const std::size_t first_that_answers = clients == Clients::ask ? 0 : 1;
-        const bool expects_answers = clients == Clients::ask || clients == Clients::upload_on_one_connection;
-        const auto stall = outliers.stall("site");
-        ASSERT_EQ(stall.has_value(), expects_answers && first_that_answers < hung && hung < servers.size());
-        if (stall) EXPECT_EQ(stall->server, servers[first_that_answers].address);
+        for (std::size_t i = 0; i < servers.size(); ++i)
+            ASSERT_EQ(shown().servers[i].unanswered != 0, !is_sink && i < hung && hung < servers.size()) << i;
     }
 }
 

@@ -140,9 +140,22 @@ TEST(ClusterView, ServicesThatLoseTheirServersTogetherAreOneOutage) {
         pair.own(0).daemon.alerts.back().summary = service;
         pair.own(0).daemon.alerts.back().since = WallTime(since);
     }
+    pair.raise(0, AlertKind::server_down, "api");
     pair.exchange();
 
-    EXPECT_THAT(pair.alerts(1), ElementsAre("web d1", "also api d1", "mail d1"));
+    EXPECT_THAT(pair.alerts(1), ElementsAre("web d1", "also api d1", "also server-down d1", "mail d1"));
+}
+
+TEST(ClusterView, AServiceFailsWhileNoDirectorCanBeMaster) {
+    Directors pair(2);
+    pair.web(0).served_by.clear();
+    pair.exchange();
+    EXPECT_EQ(pair.view(1).services[0].state, ServiceState::up) << "an election takes a moment";
+
+    pair.raise(0, AlertKind::router_fault);
+    pair.raise(1, AlertKind::router_fault);
+    pair.exchange();
+    EXPECT_EQ(pair.view(1).services[0].state, ServiceState::failing);
 }
 
 TEST(ClusterView, TheConsequencesStandBelowTheirCause) {
