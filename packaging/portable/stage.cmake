@@ -24,6 +24,7 @@ function(exchange_programs root)
         cmake_path(GET file FILENAME name)
         file(READ ${file} magic LIMIT 4 HEX)
         if(magic STREQUAL "7f454c46" AND name MATCHES "[.]so$")
+            file(RPATH_REMOVE FILE ${file})
             if(CPACK_GENERATOR STREQUAL "RPM")
                 file(CHMOD ${file} PERMISSIONS ${CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS}) # rpm wants 0755
             endif()
