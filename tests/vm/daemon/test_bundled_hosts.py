@@ -19,9 +19,11 @@ from labkit.waiting import wait_for
 
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
+FIXTURE_NAMES = ("serve", "site", "few_neighbors")
+
 shared = load(Path(__file__).with_name("test_hosts.py"))
 globals().update(
-    {name: value for name, value in vars(shared).items() if name.startswith("test_") or name in ("serve", "site")}
+    {name: value for name, value in vars(shared).items() if name.startswith("test_") or name in FIXTURE_NAMES}
 )
 fast = load(Path(__file__).parents[1] / "module/test_fast_path.py")
 obstacles = load(Path(__file__).parents[2] / "netns/config/test_obstacles.py")

@@ -7,6 +7,7 @@ import re
 import signal
 import socket
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -385,14 +386,11 @@ def test_all_processes_together_stay_small(cluster):
     director.wait_servers("web", {address(cluster, "s1"): "up", address(cluster, "s2"): "up"})
     total = 0
     for pid in cluster["d1"].pids():
-        with open(f"/proc/{pid}/status") as file:
-            text = file.read()
-        if re.search(r"^Name:\s+lvsd", text, re.MULTILINE):
-            maps_files_of_lvsd = "lvsd-warden" in text or "lvsd-sampler" in text
-            own = "RssAnon" if maps_files_of_lvsd else "VmRSS"
-            total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
+        if Path(f"/proc/{pid}/comm").read_text().startswith("lvsd"):
+            memory = Path(f"/proc/{pid}/smaps_rollup").read_text()
+            total += int(re.search(r"^Pss:\s+(\d+)", memory, re.MULTILINE)[1])  # a shared page counts once
     print(f"lvsd, its workers and its warden: {total} KiB resident")
-    assert 0 < total <= 34 * 1024
+    assert 0 < total <= 30 * 1024
 
 
 def test_no_ipvs_in_the_kernel_is_said_clearly_and_overcome(cluster):

@@ -80,7 +80,7 @@ def test_a_connection_goes_on_over_a_restart(cluster):
     director = Director(d1, config(cluster)).start()
     wait_table(d1, up(cluster, "s1", "s2"))
     director.wait_routers("master")
-    wait_settings(d1, "1", "1")
+    wait_settings(d1, "1", "0")
     half = client.start("half", ["python3", "-c", HALF_A_REQUEST, str(go)])
     wait_for(lambda: "begun" in half.log.read_text(), 20, "the connection is there")
     assert director.stop() == 0
@@ -117,7 +117,7 @@ def test_a_client_port_of_a_dead_server_is_answered_by_another(cluster):
     wait_table(d1, {f"{VIP}:{PORT}": {address(cluster, "s1"): 1, address(cluster, "s2"): 0}})
     assert ask(client, refused[0]) is None, "as the kernel does it by itself"
     director.accept(text)
-    wait_settings(d1, "1", "1")
+    wait_settings(d1, "1", "0")
     assert ask(client, refused[0]) == "s1"
 
 
