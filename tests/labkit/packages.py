@@ -100,7 +100,7 @@ GROUPS = {
         "default-jre-headless",
     ),  # for test_late_binding_clients.py and test_moves.py
     "ansible": ("ansible-core", "openssh-client"),  # release/test_ansible.py
-    "arm64": ("gcc-aarch64-linux-gnu", "qemu-user", "python3"),  # machine/arm64.py
+    "arm64": ("g++-aarch64-linux-gnu", "qemu-user", "python3"),  # for the module, and the machine's init
     "xdp": ("clang", "libbpf-dev"),
     "pytest": (  # the modules that the tests import, and the tools of the tests that run outside the layer
         "python3-pytest",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""The programs and the module build for arm64 with Debian's cross compiler, and their tests pass in an arm64 machine.
+"""The programs and the module build for arm64, and their tests pass in an arm64 machine.
 
 The unit tests run in the machine, too: qemu-user has no seccomp, and cannot start the programs that they start.
 """
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.timeout(7200)
 
 UNITS = sorted(
     name
-    for file in TESTS.glob("unit/*/CMakeLists.txt")
+    for file in TESTS.glob("unit/**/CMakeLists.txt")
     for name in re.findall(r"^lvs_test\((\w+)", file.read_text(), re.MULTILINE)
 )
 

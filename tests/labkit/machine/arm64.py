@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A Debian for arm64. It is the sysroot of the cross compiler, and the root file system of the arm64 machine.
 
+Neither Debian 12 nor 13 has a cross compiler of GCC 16. So clang compiles, with the C++ library of GCC 16 from conda-forge.
+
     CACHE/arm64-root/        the packages, unpacked; none of their scripts has run
     build/arm64/             this tree's programs for arm64
 """
@@ -10,16 +12,17 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from .. import packages, releases, workshop
+from .. import conda, packages, releases, workshop
 from ..locking import one_at_a_time
 from ..paths import BUILD, CACHE, ROOT
-from ..say import say
+from ..say import LabError, say
 
 NAME = "arm64"  # the architecture; the lab's kernel and the build folder have this name, too
 RELEASE = "bookworm"
 ARCHIVE = f"{RELEASE}-{NAME}"
 TRIPLET = "aarch64-linux-gnu"
 SYSROOT = CACHE / f"{NAME}-root"
+GCC_LIBRARIES = ("libstdcxx-devel_linux-aarch64=16", "libgcc-devel_linux-aarch64=16", "libstdcxx=16")
 
 FOR_TESTS = (
     "?essential",
@@ -47,11 +50,13 @@ LINKS = {
 }
 
 # The build runs lvsd for the manual and the unit tests for their names: qemu-user does that.
-BUILD_SCRIPT = f"""root=$1; shift
+BUILD_SCRIPT = f"""root=$1 gcc=$2; shift 2
 export PKG_CONFIG_SYSROOT_DIR="$root" PKG_CONFIG_LIBDIR="$root/usr/lib/{TRIPLET}/pkgconfig:$root/usr/share/pkgconfig"
-cmake --preset release -B build/{NAME} -DLVSD_TESTS=ON -DCMAKE_SYSROOT="$root" \\
+export CC=clang-22 CXX=clang++-22 CXXFLAGS="--gcc-install-dir=$gcc" LDFLAGS=-fuse-ld=lld-22
+cmake --preset release -B build/{NAME} -DLVSD_TESTS=ON -DCMAKE_CXX_FLAGS_RELEASE=-O1 -DCMAKE_SYSROOT="$root" \\
     -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER \\
-    -DCMAKE_C_COMPILER={TRIPLET}-gcc -DCMAKE_CXX_COMPILER={TRIPLET}-g++ -DCMAKE_CROSSCOMPILING_EMULATOR="qemu-aarch64;-L;$root"
+    -DCMAKE_C_COMPILER_TARGET={TRIPLET} -DCMAKE_CXX_COMPILER_TARGET={TRIPLET} \\
+    -DCMAKE_CROSSCOMPILING_EMULATOR="qemu-aarch64;-L;$root"
 cmake --build build/{NAME} -j "$(nproc)" --target "$@"
 """
 
@@ -87,7 +92,7 @@ def building(*targets: str) -> list[str]:
     ensure()
     return workshop.in_tree(
         RELEASE,
-        ("build", NAME),
+        ("build", "clang", NAME),
         "env",
         f"CCACHE_BASEDIR={ROOT}",
         "CCACHE_NOHASHDIR=1",
@@ -96,8 +101,16 @@ def building(*targets: str) -> list[str]:
         BUILD_SCRIPT,
         "sh",
         SYSROOT,
+        _gcc_folder(),
         *targets,
     )
+
+
+def _gcc_folder() -> Path:
+    prefix = conda.prefix_with(*GCC_LIBRARIES, platform="linux-aarch64")
+    if prefix is None:
+        raise LabError("the build for arm64 takes the C++ library of GCC 16 from conda-forge, and needs micromamba")
+    return next(prefix.glob("lib/gcc/*/16.*"))
 
 
 def with_tree() -> list[str]:
