@@ -333,6 +333,22 @@ def test_a_restart_moves_nothing(rig, missing):
 
 
 @full
+def test_a_restart_with_10000_servers_ends_before_the_grant(rig):
+    services = "".join(
+        f'[virtual_service.s{n}]\naddress = "{VIP}:{1000 + n}"\nforward = "proxy"\n'
+        f"servers = {[f'127.1.{n}.{host}:9' for host in range(1, 101)]}\n"
+        'check = { kind = "tcp", interval = "10s" }\n'
+        for n in range(100)
+    )
+    for name in ("d1", "d2"):
+        rig.cluster[name].serve("health", "0.0.0.0:9")
+    first, _ = rig.start(rig.config(web() + services))
+
+    first.restart()
+    rig.assert_unmoved()
+
+
+@full
 def test_a_witness_that_does_not_answer_can_be_switched_on_and_off(rig):
     first, _ = rig.start()
     dead = witness_table("http://10.77.0.12:2379")
