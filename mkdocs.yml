@@ -91,3 +91,4 @@ nav:
       - D-Bus and JSON: lvsd/api/dbus/api.md
       - Security: SECURITY.md
       - stability.md
+      - limits.md

@@ -45,7 +45,7 @@ KERNEL_ROWS = {
     "whole SYN flood, NAT": "packet: a SYN of a flood and its answer, before the filter starts",
     "other traffic, default settings/udp4": "packet: not for IPVS, only routed",
 }
-# The rows of the summary, which the README has, too.
+# The costs in the summary. The README has them, too.
 HEADLINES = {
     f"{SHORT}/virtio": "instructions for a whole short TCP connection through NAT",
     VISIT: "µs of processor time for a whole HTTPS visit",
@@ -126,12 +126,26 @@ def results(known: dict) -> dict[str, Result]:
     }
 
 
+def headlines(known: dict) -> dict[str, Result]:
+    """Returns the rows of the summary by their titles. The seconds without service matter most, and come first."""
+    mixes = [known["availability"][f"all of the {mix} mix"] for mix in ("first", "second")]
+    faults, ours, theirs = (
+        round(sum(mix[column] for mix in mixes)) for column in ("faults", "lvsd_unserved_s", "peer_unserved_s")
+    )
+    title = f"seconds without service in {faults} faults and maintenance jobs"
+
+    costs = results(known)
+    return {
+        title: Result(title, "s", ours, theirs, ours / theirs),
+        **{title: costs[name] for name, title in HEADLINES.items()},
+    }
+
+
 def readme(known: dict, text: str) -> str:
-    found = results(known)
-    for name, title in HEADLINES.items():
+    for title, result in headlines(known).items():
         text = re.sub(
             rf"(?m)^\| {re.escape(title)} \|.*?\|.*?\|",
-            f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |",
+            f"| {title} | {result.ours:,} | {result.theirs:,} |",
             text,
         )
     return text
@@ -220,7 +234,7 @@ def page(known: dict) -> str:
     return TEMPLATE.read_text().format(
         summary=_table(
             ["less is better", "lvsd", "the best peer", "ratio"],
-            ([title, *found[name].cells()] for name, title in HEADLINES.items()),
+            ([title, *result.cells()] for title, result in headlines(known).items()),
         ),
         connections=module("whole: "),
         busy=module("busy: "),

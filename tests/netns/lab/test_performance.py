@@ -30,9 +30,11 @@ def test_a_lost_row_is_among_the_losses():
 
 
 def test_a_missed_target_of_availability_is_shown():
+    sums = {title: row for title, row in KNOWN["availability"].items() if title.startswith("all of the")}
+
     def availability(is_met: bool) -> str:
         row = {"target": "two holders", "found": "7 of 10", "goal": "0", "met": is_met, "day": "2027-01-04"}
-        return section(performance.page(KNOWN | {"availability": {"two holders": row}}), "Availability")
+        return section(performance.page(KNOWN | {"availability": sums | {"two holders": row}}), "Availability")
 
     assert "| two holders | 7 of 10 | 0 | **missed** |" in availability(False)
     assert "missed" not in availability(True)
@@ -48,9 +50,10 @@ def test_no_cost_is_negative():
 
 
 def test_the_readme_has_the_recorded_figures():
-    readme, found = performance.README.read_text().replace("**", ""), performance.results(KNOWN)
-    for name, title in performance.HEADLINES.items():
-        assert f"| {title} | {found[name].ours:,} | {found[name].theirs:,} |" in readme
+    readme = performance.README.read_text().replace("**", "")
+    for title, result in performance.headlines(KNOWN).items():
+        assert f"| {title} | {result.ours:,} | {result.theirs:,} |" in readme
+
     drawn = ElementTree.parse(ROOT / "docs/demo.svg").iter("{http://www.w3.org/2000/svg}text")
     row = rows("\n".join("".join(line.itertext()).rstrip() for line in drawn))["the master loses power"]
     assert f"| {sum(row[1:3])} of 10 | {sum(row[5:7])} of 10 |" in readme
