@@ -136,7 +136,7 @@ def test_host_names_are_looked_up_from_within_the_unit(service):
         GOOD.replace('"10.88.0.1:8088"]', '"10.88.0.1:8088", "localhost:8088", "none.invalid:8088"]\nresolve = "start"')
     )
     run("systemctl", "reload", "lvsd")
-    for text in ("localhost is 127.0.0.1", "the server is not used: no name server gave a response"):
+    for text in ("localhost is 127.0.0.1", "so it gives no server: no name server gave a response"):
         wait_for(
             lambda: text in run("journalctl", "-u", "lvsd", "--no-pager", "-n", "40").stdout, 30, f"lvsd logs: {text}"
         )
