@@ -18,8 +18,11 @@ std::optional<Check> check_of(const Tracker& tracker, const Global& global) {
     };
 
     switch (tracker.kind) {
-        case TrackerKind::check:
-            return tracker.check;
+        case TrackerKind::check: {
+            auto own = tracker.check;
+            if (own.kind == "file") own.params.emplace(kIsTracker, true);  // so it means the same as `file`
+            return own;
+        }
         case TrackerKind::file:
             return check("file", {{"path", tracker.target}});
         case TrackerKind::process:
