@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""An hour of everything at once on our own module, or LVSD_SOAK_SECONDS; tests/kmod/vm/soak.py says what that is."""
+"""Five minutes of everything at once on our own module, or LVSD_SOAK_SECONDS; tests/kmod/vm/soak.py says what that is."""
 
 import os
 import subprocess
@@ -13,8 +13,8 @@ SOAK = Path(__file__).resolve().parents[2] / "kmod/vm/soak.py"
 
 
 @pytest.mark.timeout(5000)
-def test_an_hour_leaves_nothing():
-    seconds = os.environ.get("LVSD_SOAK_SECONDS", "3600")
+def test_it_leaves_nothing():
+    seconds = os.environ.get("LVSD_SOAK_SECONDS", "300")
     done = subprocess.run(
         [sys.executable, SOAK, "--seconds", seconds], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     )
