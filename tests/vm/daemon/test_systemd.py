@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Installed, and run by systemd: start, status, D-Bus, reload, watchdog, stop."""
 
+import itertools
 import json
 import re
 import shutil
@@ -406,7 +407,8 @@ def test_a_restart_and_a_crash_move_no_address(service):
         assert (instance["reason"], instance["transitions"]) == ("resumed", 1)
         assert "-r 10.88.0.1:8088 -m -w 1" in run("ipvsadm", "-Sn").stdout
     run("ip", "address", "add", "10.88.0.77/32", "dev", "dummy88")
-    assert "10.88.0.77" in watch.stdout.readline(), "the first change of an address"
+    changes = itertools.takewhile(lambda line: "10.88.0.77" not in line, watch.stdout)
+    assert [line for line in changes if line.startswith("Deleted")] == []  # a new lvsd only renews the lifetime
     run("ip", "address", "del", "10.88.0.77/32", "dev", "dummy88")
     watch.kill()
 
