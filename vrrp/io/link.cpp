@@ -162,6 +162,11 @@ bool LinkTable::take_link(const nlmsghdr* message) {
     if (message->nlmsg_type == RTM_DELLINK) return links_.erase(info->ifi_index) > 0;
     if (attrs[IFLA_IFNAME] == nullptr) return false;
 
+    // Linux queues a part of a dump after it has released its lock (6.1, netlink_dump()). So a notification that has come
+    // during the dump can be newer than a row that follows it.
+    const bool is_row_of_dump = (message->nlmsg_flags & NLM_F_MULTI) != 0;
+    if (is_row_of_dump && links_.contains(info->ifi_index)) return false;
+
     Link& link = links_[info->ifi_index];
     const bool up = (info->ifi_flags & IFF_UP) != 0 && (info->ifi_flags & IFF_RUNNING) != 0;
     const Mac mac = read_mac(attrs[IFLA_ADDRESS]);
