@@ -85,6 +85,7 @@ GROUPS = {
     "root": ("mmdebstrap",),
     "package": ("file", "dpkg-dev", "fakeroot", "apt-utils", "rpm"),
     "check-package": ("lintian", "mandoc", "rpmlint", "buildah", "crun", "python3-yaml"),
+    "docker": ("docker.io", "docker-cli", "docker-compose"),  # release/test_image.py
     "compare": ("keepalived", "apache2-utils", "nghttp2-server", "python3-cryptography"),
     "peers": (
         "haproxy",
@@ -185,8 +186,9 @@ GROUPS = {
     ),  # it is installed, because it does not start without the files that its maintainer scripts make
 }
 
-# Packages of GROUPS that have another name after Debian 12, or are not there.
+# Packages of GROUPS that have another name in a release, or are not there.
 OTHER_NAMES = {
+    "bookworm": {"docker-cli": None},
     "trixie": {**BUILD_DEPENDS, "clang-format-14": None, "black": None},
 }
 
