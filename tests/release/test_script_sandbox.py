@@ -108,7 +108,7 @@ def test_imported_scripts_run_outside_the_sandbox(machine):
     assert "10.77.0.100" not in machine.node.addresses() and sh("pgrep -x sleep") == job
 
     sh("rm /tmp/give-up; systemctl mask lvsd-scripts.socket; systemctl start lvsd")
-    wait_status("the script of c was lost")
+    wait_status("cannot test tracker c: not checked: the script was lost")
     assert "needs lvsd-scripts.socket" in sh("journalctl --sync; journalctl -u lvsd")
     sh("systemctl unmask lvsd-scripts.socket; systemctl start lvsd-scripts.socket")
     expect("BACKUP", "MASTER")
