@@ -49,9 +49,9 @@ public:
             alert.service = service.name;
 
         if (failure_) mark_as_failing(service, *failure_);
-        if (service.state == ServiceState::up && flaw_) {
+        if (service.state == ServiceState::up && why_degraded_) {
             service.state = ServiceState::degraded;
-            service.reason += "; but " + *flaw_;
+            service.reason += "; but " + *why_degraded_;
         }
     }
 
@@ -95,7 +95,7 @@ private:
     void check_silence(const Service& service, const Server& server) {
         if (server.unanswered == 0 || service.stall) return;
 
-        flaw_ = server.title() + " answers no client";
+        why_degraded_ = server.title() + " answers no client";
         if (count(AlertKind::server_outlier))
             add(AlertKind::server_outlier, {},
                 fmt::format("server {} of {} answers no client, although its neighbours do", server.title(),
@@ -147,7 +147,7 @@ private:
         }
         if (primaries.size() < 2 || !service.routes.empty()) return;
 
-        flaw_ = "several say that they are the primary";
+        why_degraded_ = "several say that they are the primary";
         if (!count(AlertKind::two_primaries)) return;
         add(AlertKind::two_primaries, {},
             fmt::format("{} servers of {} say that they are the primary", primaries.size(), service.name),
@@ -259,8 +259,8 @@ private:
     }
 
     const WallTime now_;
-    std::optional<std::string> failure_;  // the first reason why its clients fail
-    std::optional<std::string> flaw_;     // why it is degraded, although all servers pass their checks
+    std::optional<std::string> failure_;       // the first reason why its clients fail
+    std::optional<std::string> why_degraded_;  // set even if all servers pass their checks
 };
 
 }  // namespace

@@ -524,7 +524,7 @@ struct Server {
     std::uint32_t sessions = 0;                              // its clients with `persistence`
     std::uint32_t upper_threshold = 0, lower_threshold = 0;  // in the kernel; model::RealServer explains them
     Traffic traffic;
-    std::uint64_t unanswered = 0;             // the clients of the Stall that names it, or of its silence in lvsd-proxy
+    std::uint64_t unanswered = 0;             // its clients without a response, by a Stall or by SilentServers
     std::uint64_t source_port_exhausted = 0;  // with full NAT: connections that were refused for lack of a source port
     WallTime last_source_port_exhausted{};    // when lvsd last saw `source_port_exhausted` grow
     std::vector<Override> overrides;          // at most one that takes it out, and one of its weight

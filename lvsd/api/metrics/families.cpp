@@ -32,9 +32,9 @@ std::string service_of(std::span<const status::Alert> outage) {
 }
 
 void add_outages(Samples& out, const DaemonRow& row) {
-    const auto continues = [](const status::Alert&, const status::Alert& next) { return next.is_secondary; };
+    const auto is_same_outage = [](const status::Alert&, const status::Alert& next) { return next.is_secondary; };
     std::set<std::string> outages;
-    for (const auto outage : row.stats.cluster_alerts | std::views::chunk_by(continues)) {
+    for (const auto outage : row.stats.cluster_alerts | std::views::chunk_by(is_same_outage)) {
         const auto& first = outage.front();
         if (first.is_urgent)
             outages.insert(label("kind", to_string(first.kind)) + "," + label("service", service_of(outage)) + "," +

@@ -89,10 +89,10 @@ public:
     // Returns whether the service answers every client, so that its silence is a fault.
     [[nodiscard]] bool owes_answers() const;
 
-    // Returns whether that rests on enough samples to be remembered, and to be told to others.
+    // Returns whether enough samples have had an answer, so that owes_answers() can be stored and reported.
     [[nodiscard]] bool has_many_answers() const { return answers_.samples() >= 3; }
 
-    // Sets what earlier lvsd or other directors know of that. It counts until a sample has an answer.
+    // Sets the result of owes_answers() until a sample has an answer. A former lvsd or another director has learnt it.
     void expect_answers(bool owes_answers) { answers_.assume(owes_answers); }
 
     // Notes the part of a flow that has failed, if there is one.

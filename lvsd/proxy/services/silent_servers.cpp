@@ -34,7 +34,7 @@ void SilentServers::update(Time now, const engine::ServiceStatus& status, const 
     }
 
     for (const auto& [address, server] : servers_)
-        if (server.silence && is_telling(*server.silence)) silent_[address] = server.silence->connections;
+        if (server.silence && suggests_hang(*server.silence)) silent_[address] = server.silence->connections;
 }
 
 void SilentServers::read_counters(Time now, Server& server, const proxy::Counts& counts) {
@@ -57,8 +57,8 @@ void SilentServers::read_counters(Time now, Server& server, const proxy::Counts&
     }
 }
 
-// If no server answers new connections, they may be meant not to, like those of syslog or of long polling.
-bool SilentServers::is_telling(const Silence& silence) const {
+// With syslog or long polling, no server answers new connections soon. So a silence counts only if the others do.
+bool SilentServers::suggests_hang(const Silence& silence) const {
     const bool has_lasted = silence.last_data - silence.first_data >= kLastingSilence;
     const bool others_answer =
         answers_ - silence.answers_before >= kEnoughConnections && last_answer_ - silence.first_data >= kLastingSilence;

@@ -35,7 +35,7 @@ private:
     };
 
     void read_counters(Time now, Server& server, const proxy::Counts& counts);
-    [[nodiscard]] bool is_telling(const Silence& silence) const;
+    [[nodiscard]] bool suggests_hang(const Silence& silence) const;
 
     proxy::Flow flow_;                    // the whole service's, as of the last update
     std::map<Endpoint, Server> servers_;  // only servers in use that have had a connection
