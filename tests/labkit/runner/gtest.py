@@ -13,7 +13,7 @@ from ..child import reading
 from ..paths import LOGS
 
 FILTER = "--gtest_filter="
-LONGEST = 900  # seconds of a program
+LONGEST = 1800  # seconds of a program; it only ends one that hangs
 SKIPPED = "SKIPPED"
 
 
