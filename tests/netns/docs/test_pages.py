@@ -29,7 +29,7 @@ CARRIED_OUT_BY = {
     "netns/witness/test_witness.py": "witness",
     "release/test_ansible.py": "ansible",
     "release/test_install.py": "install",
-    "release/test_image.py": "containers",
+    "release/image_story.py": "containers",
 }
 
 

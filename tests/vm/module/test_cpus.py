@@ -71,13 +71,15 @@ def test_each_cpu_expires_its_own_connections(director, expiries_by_cpu):
 @pytest.mark.parametrize("flooded_cpu", [0, 1])
 @pytest.mark.short(only=["1"])
 def test_a_flood_on_one_cpu_spares_the_handshakes_on_the_other(director, flooded_cpu):
-    """The flood came first, so its connections are the oldest."""
+    """The flood came first, so its connections are the oldest.
+
+    More than 32 evictions in half a second would turn the SYN flood filter on, which drops each first SYN."""
     forger, client = stage.CLIENTS[:2]
     with director.inside():
         stage.write("/proc/sys/net/ipv4/vs/conn_max", 200)
 
     send_on(flooded_cpu, director, forger, [tcp(2000 + number, 80, SYN) for number in range(200)])
-    for number in range(20):
+    for number in range(15):
         send_on(1 - flooded_cpu, director, client, [tcp(2000 + number, 80, SYN)])
         send_on(flooded_cpu, director, forger, [tcp(3000 + number, 80, SYN)])
-    assert clients_in_table(director) == {forger: 180, client: 20}
+    assert clients_in_table(director) == {forger: 185, client: 15}
