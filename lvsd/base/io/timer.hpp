@@ -101,10 +101,11 @@ public:
         return {};
     }
 
-    // Cancels both waits without a callback. It closes a descriptor from open(), but not one from borrow().
+    // Cancels all waits without a callback. It closes a descriptor from open(), but not one from borrow().
     void close() {
         readable_.cancel();
         writable_.cancel();
+        hangup_.cancel();
         if (is_open()) descriptor_.release();
         owned_.reset();
     }
@@ -123,6 +124,9 @@ public:
         await(Descriptor::wait_write, writable_, std::move(callback));
     }
 
+    // The same for a Unix socket whose peer has closed. Unread data does not end this wait.
+    void await_hangup(PendingCall::Callback callback) { await(Descriptor::wait_error, hangup_, std::move(callback)); }
+
     [[nodiscard]] bool is_awaiting_writable() const { return writable_.is_pending(); }
 
 private:
@@ -137,6 +141,7 @@ private:
     Descriptor descriptor_;
     PendingCall readable_;
     PendingCall writable_;
+    PendingCall hangup_;
 };
 
 }  // namespace lvs

@@ -99,6 +99,9 @@ std::uint64_t Link::unsent() const {
 }
 
 Reply Link::defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&)) {
+    // A client is not read meanwhile. A killed one would keep its place until the answer, which can take hours.
+    if (role_ == Role::client) socket_.await_hangup([this] { shared_from_this()->lose(ECONNRESET, "connection"); });
+
     const auto kept = deferred_.emplace(deferred_.end(), sd_bus_message_ref(call), &sd_bus_message_unref);
     return [weak = weak_from_this(), kept, send](const Answer& answer) {
         const auto self = weak.lock();

@@ -131,6 +131,21 @@ TEST_F(DbusHostile, NumberOfClientsIsBounded) {
     EXPECT_TRUE(still_serves());
 }
 
+TEST_F(DbusHostile, AClientThatEndsWhileItWaitsGivesUpItsPlace) {
+    Reply awaited;
+    server_.on_timeline([&awaited](const events::Query&, Reply reply) { awaited = std::move(reply); });
+    {
+        Client client(socket_);
+        const std::uint64_t any = 0;
+        ASSERT_GE(sd_bus_call_method_async(client.bus(), nullptr, nullptr, kRoot, interface_name(Kind::manager),
+                                           "Timeline", nullptr, nullptr, "tttu", any, any, any, 1U),
+                  0);
+        ASSERT_TRUE(until([&] { return awaited != nullptr; }, [&client] { client.step(); }));
+    }
+
+    EXPECT_TRUE(until([&] { return server_.client_count() == 0; }));
+}
+
 TEST_F(DbusHostile, OtherUsersCannotLockRootOut) {
     LVS_NEEDS(rights::is_root());
     ASSERT_EQ(::chmod(directory_.c_str(), 0755), 0);
