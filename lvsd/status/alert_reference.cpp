@@ -138,7 +138,8 @@ constexpr std::array kAlertMeanings{
                  "In the last minute, a service has lost requests that waited for a free server."},
     AlertMeaning{AlertKind::sentinel,
                  "A Sentinel of a redis check names no primary, so the other Sentinels may lose their majority."},
-    AlertMeaning{AlertKind::no_master, "A virtual router is held, and no other director is ready to be its master."},
+    AlertMeaning{AlertKind::no_master,
+                 "A virtual router is held, hears no master, and knows no other director that can become one."},
     AlertMeaning{
         AlertKind::gateway,
         "No gateway of a virtual router's network answers this director, so it cannot serve the clients behind one."},

@@ -279,12 +279,10 @@ private:
                std::chrono::abs(snapshot_.taken - snapshot_.daemon.config.loaded) < kFirstResult;
     }
 
-    // Only a director that answers is known to have no address.
-    [[nodiscard]] bool is_no_peer_ready() const {
-        const auto peers = snapshot_.cluster.peers();
-        return !peers.empty() && std::ranges::all_of(peers, [](const Peer& peer) {
-            return peer.state == PeerState::present && peer.masters == 0 && !peer.ready;
-        });
+    // A master would have been heard by now, and no director of the ranking can become one.
+    [[nodiscard]] bool lacks_master(const Router& router, const RouterInstance& instance) const {
+        const bool has_listened = snapshot_.taken > instance.since + 3 * instance.master_interval;
+        return has_listened && !instance.master && std::ranges::none_of(router.ranking, &RankedDirector::may_hold);
     }
 
     void check_router(const Router& router, const RouterInstance& instance) {
@@ -294,8 +292,9 @@ private:
 
         const auto remedy =
             fmt::format("lvsctl enable --director  # for this router alone: lvsctl release {}", router.name);
-        if (instance.held && is_no_peer_ready() && count(AlertKind::no_master))
-            add(AlertKind::no_master, {}, about("has no master"), "every director is held, or is not ready", remedy);
+        if (instance.held && lacks_master(router, instance) && count(AlertKind::no_master))
+            add(AlertKind::no_master, {}, about("has no master"), "every director is held, not ready, or silent",
+                remedy);
         if (instance.held && count(AlertKind::router_held))
             add(AlertKind::router_held, {}, about("is held, so this director does not take over"),
                 "an operator ran lvsctl hold or drain --director", remedy);

@@ -57,6 +57,15 @@ def test_no_service_is_up_while_every_director_is_drained(site):
         assert service_on(member)["reason"].endswith("but no director has its address")
 
 
+@pytest.mark.parametrize("end", ["stop", "die"])
+def test_no_service_is_up_beside_a_drained_director_when_the_master_ends(site, end):
+    site.d2.lvsctl("drain", "--director")
+    getattr(site.d1, end)()
+
+    wait_for(lambda: service_on(site.d2)["state"] == "failing", 30, "the drained director calls it failing", 0.2)
+    assert "has no master" in site.d2.lvsctl("doctor", check=False).stdout.splitlines()[0]
+
+
 def test_the_graph_goes_on_through_a_failover_and_the_dead_director_is_old(site):
     [before, *_] = wait_for(lambda: [each for each in trend_on(site.d2) if each["requests"]], 60, "a first point", 0.5)
     assert before["p50_us"] > 0
