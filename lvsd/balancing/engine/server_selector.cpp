@@ -704,8 +704,10 @@ void ServerSelector::show_service(Time now, Service& service, Changes& out) {
     const auto avoided = ejected_and_down(service);
     status.servers_up = static_cast<std::uint32_t>(sums.up + sums.other_role - std::min(sums.up, avoided));
 
-    status.reason = needs_servers(service) ? fmt::format("{} of {} servers up", status.servers_up, sums.total)
-                                           : "its routes need no server";
+    status.reason = fmt::format("{} of {} servers up", status.servers_up, sums.total);
+    if (sums.total == 0) status.reason = "it has no servers";
+    if (!needs_servers(service)) status.reason = "its routes need no server";
+
     const auto unchecked = sums.good - sums.up;
     if (unchecked != 0 && status.servers_up == 0)
         status.reason = fmt::format("{} of {} servers stay in use until their first check", unchecked, sums.total);

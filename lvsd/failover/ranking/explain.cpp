@@ -44,7 +44,8 @@ std::string why_not_preferred(const heartbeat::ElectionState& worse, const heart
         return word_for(kRestraints, worse.restraint);
     if (worse.priority > better.priority && !worse.is_master)
         return "has `preempt` off, or waits for its `preempt_delay`";
-    return worse.priority == better.priority ? "has the same priority" : "has lost priority by its trackers";
+    if (worse.priority > better.priority) return "has lost priority by its trackers";
+    return better.is_master ? "has the same priority, so the master stays" : "has the same priority, and loses the tie";
 }
 
 }  // namespace
