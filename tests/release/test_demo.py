@@ -27,8 +27,10 @@ def rows(text: str) -> dict[str, list[int]]:
     }
 
 
-def test_the_story_begins_with_the_master_and_lvsd_keeps_its_promises():
-    done = demo()
+@pytest.mark.parametrize("options", [[], ["--icount"]], ids=["real-time", "icount"])
+def test_the_story_begins_with_the_master_and_lvsd_keeps_its_promises(options):
+    """In real time it fails on cores so slow that the emulated machine is never idle."""
+    done = demo(*options)
     assert done.returncode == 0, done.stderr
     headings = re.findall(r"^\d/8  (.*)", done.stdout, re.M)
     assert len(headings) == 8 and headings[0] == "The master, d1, loses power."

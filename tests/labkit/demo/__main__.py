@@ -29,7 +29,7 @@ requests a second, and has {EACH} downloads and {EACH} Redis sessions open on s1
 Both directors have the README's file, with these servers and services. Its
 timers are the defaults, so a failover takes 2.6 to 3.6 s (`advert_interval`).
 We start them, break one thing after another, and see what the client notices."""
-IF_BUSY = "\nThe demo measures real time. If this computer is busy, try it with --icount."
+IF_BUSY = "\nThe demo measures real time. If this computer is busy or slow, add --icount."
 
 
 @contextmanager
