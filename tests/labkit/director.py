@@ -99,6 +99,15 @@ class Director:
                 found.append((int(rest.split()[19]), int(entry.name)))
         return [pid for _, pid in sorted(found)]
 
+    def memory_kib(self) -> int:
+        """The resident memory of lvsd, its workers and its warden, as the sum of their PSS. So a shared page counts once."""
+        total = 0
+        for pid in self.node.pids():
+            if Path(f"/proc/{pid}/comm").read_text().startswith("lvsd"):
+                memory = Path(f"/proc/{pid}/smaps_rollup").read_text()
+                total += int(re.search(r"^Pss:\s+(\d+)", memory, re.MULTILINE)[1])
+        return total
+
     def status(self) -> dict:
         """Empty while lvsd does not answer."""
         if Path("/proc/net/ip_vs").exists():  # lvsctl waits until lvsd has read the kernel's counters

@@ -41,7 +41,10 @@ TOPOLOGY = Topology(
 )
 
 # Like many applications, it listens some time after systemd has started it.
-APP = "[Service]\nExecStart=sh -c 'sleep 3; exec /usr/local/bin/lab-load echo --listen 0.0.0.0:80 --id %H'\n"
+APP = """[Service]
+Environment=LD_LIBRARY_PATH=/opt/app
+ExecStart=sh -c 'sleep 3; exec /opt/app/lab-load echo --listen 0.0.0.0:80 --id %H'
+"""
 SETTINGS = """[defaults]
 host_key_checking = false
 private_key_file = id
@@ -169,7 +172,7 @@ def root(package, tmp_path_factory):
         )
         (merged / "etc/apt/sources.list").write_text("")
         (merged / "etc/systemd/system/app.service").write_text(APP)
-        shutil.copy(bin_dir() / "lab-load", merged / "usr/local/bin")
+        run("install", "-D", "-t", merged / "opt/app", bin_dir() / "lab-load", bin_dir().parent / "lib/libstdc++.so.6")
         yield merged
 
 

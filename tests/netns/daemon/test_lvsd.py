@@ -245,17 +245,6 @@ def test_a_second_daemon_on_the_same_socket_is_refused(cluster):
     assert first.routers() == {("web", "ipv4"): "master"}
 
 
-def resident_kib(node):
-    total = 0
-    for pid in node.pids():
-        with open(f"/proc/{pid}/status") as file:
-            text = file.read()
-        if re.search(r"^Name:\s+lvsd", text, re.MULTILINE):
-            own = "RssAnon" if "lvsd-warden" in text else "VmRSS"  # the warden maps the same files as lvsd
-            total += int(re.search(rf"^{own}:\s+(\d+)", text, re.MULTILINE)[1])
-    return total
-
-
 def wakeups(node):
     """Voluntary switches of all threads of lvsd: how often something there woke up."""
     total = 0
@@ -280,9 +269,9 @@ def test_idle_means_idle(cluster):
     wait_for(lambda: not probe.alive(), 30, "5 adverts were seen on the wire")
     used = wakeups(cluster["d1"]) - before
     rounds = director.status()["routers"][0]["instances"][0]["adverts_sent"] - asked
-    print(f"{used} wakeups in {rounds} s, {resident_kib(cluster['d1'])} KiB resident")
+    print(f"{used} wakeups in {rounds} s, {director.memory_kib()} KiB resident")
     assert used <= rounds * 4 + 12
-    assert resident_kib(cluster["d1"]) <= 27 * 1024
+    assert 0 < director.memory_kib() <= 16 * 1024
 
 
 def test_no_process_takes_transparent_huge_pages(cluster):

@@ -7,7 +7,6 @@ import re
 import signal
 import socket
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -384,11 +383,7 @@ def test_a_reload_changes_what_changed_and_nothing_else(cluster):
 def test_all_processes_together_stay_small(cluster):
     director = Director(cluster["d1"], config(cluster)).start()
     director.wait_servers("web", {address(cluster, "s1"): "up", address(cluster, "s2"): "up"})
-    total = 0
-    for pid in cluster["d1"].pids():
-        if Path(f"/proc/{pid}/comm").read_text().startswith("lvsd"):
-            memory = Path(f"/proc/{pid}/smaps_rollup").read_text()
-            total += int(re.search(r"^Pss:\s+(\d+)", memory, re.MULTILINE)[1])  # a shared page counts once
+    total = director.memory_kib()
     print(f"lvsd, its workers and its warden: {total} KiB resident")
     assert 0 < total <= 30 * 1024
 
