@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Servers and clients that only tests need. They are unpacked in the cache, and never installed on the host.
 
-    CACHE/layer/RELEASE/root/        the files of the packages that the host lacks, and the users of their servers
+    CACHE/layer/RELEASE/root/        the files of the packages that the host lacks or has too old, and the users of their servers
     CACHE/layer/RELEASE/unpacked/    for each of these packages, the list of its files
 
 A machine, and a command that begins with enter(), see this layer on top of the host's files. So each program finds its
@@ -77,9 +77,12 @@ def ensure(*groups: str) -> None:
         _make_folders()
         # The host may have lost or gained a package since the last time.
         installed = str(Path("/var/lib/dpkg/status").stat().st_mtime_ns)
+        if _read(HOME / "installed") != installed:
+            _remove_installed()
+            (HOME / "installed").write_text(installed)
+
         stamps = {group: f"{installed} {packages.GROUPS[group]}" for group in groups}
         if stale := [group for group in groups if _read(HOME / group) != stamps[group]]:
-            _remove_installed()
             _unpack([packages.missing(packages.names([group], releases.here())) for group in stale])
             for group in stale:
                 (HOME / group).write_text(stamps[group])
@@ -108,7 +111,8 @@ def _remove_installed() -> None:
 
 def _unpack(groups: list[list[str]]) -> None:
     """apt resolves each group alone, because two groups may conflict."""
-    needed = {name for names in groups if names for name in packages.plan(names).new}
+    plans = [packages.plan(names) for names in groups if names]
+    needed = {name for plan in plans for name in (*plan.new, *plan.upgraded)}
     wanted = sorted(name for name in needed if not (HOME / "unpacked" / name).exists())
     if not wanted:
         return
