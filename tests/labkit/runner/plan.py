@@ -180,7 +180,7 @@ def _machine(kernel: str | None, needs: dict) -> tuple:
 
 def _lane(suite: str, needs: dict, mark: str) -> str:
     if suite == "netns":
-        return "alone" if "full" in (mark, needs.get("size")) else "pool"
+        return "pool" if size_of(suite, needs, mark, None) == "short" else "alone"
     if mark == "short":
         return "short"
     return "beside" if needs.get("beside") or needs.get("icount") else "main"
