@@ -140,6 +140,7 @@ def test_a_server_is_up_until_it_hangs(folder, make_cluster, start, protocol, po
     start(cluster["s1"], folder)
     secret = f', secret_file = "{folder}/secret"' if kind == "radius" else ""
     director = start_director(cluster, {"app": (protocol, port, f'kind = "{kind}"{secret}')})
+    wait_for(lambda: checks(director)["app"]["runs"], 30, "the counters arrive, which can follow the first verdicts")
     wait_for_verdicts(director, "up", {"app": reason})
 
     before = checks(director)["app"]

@@ -290,7 +290,7 @@ def test_chromium_posts_after_the_server_has_closed(site):
         assert browser.run("performance.getEntriesByType('navigation')[0].nextHopProtocol") == protocol
         for number in range(3):
             browser.run(
-                f"outcome = null; fetch('/', {{ method: 'POST', body: '{number}' }}).then(got => outcome = got.status, "
+                f"outcome = null; void fetch('/', {{ method: 'POST', body: '{number}' }}).then(got => outcome = got.status, "
                 "error => outcome = String(error))"
             )
             assert serve_until(lambda: browser.run("outcome")) == 200

@@ -498,7 +498,8 @@ check = {{ kind = "tcp", interval = "1s", timeout = "900ms" }}
     server = site.cluster["s1"]
 
     def is_up(member):
-        return [each["state"] for each in member.status()["services"] if each["name"] == "small"] == ["up"]
+        """The state of a server is the member's own, while that of a service is the master's."""
+        return list(member.servers("small").values()) == ["up"]
 
     def refuse(match):
         rule = f"{match} tcp dport 81 reject with tcp reset"
