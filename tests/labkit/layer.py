@@ -75,7 +75,8 @@ def ensure(*groups: str) -> None:
     """Unpacks the packages of the groups and their dependencies, unless the host or the layer has them."""
     with one_at_a_time(HOME / "lock", "unpacking servers"):
         _make_folders()
-        # The host may have lost or gained a package since the last time.
+        # The host may have lost or gained a package since the last time. Only that starts the removal, because it also
+        # takes out the upgrades, and only a stale group brings them back.
         installed = str(Path("/var/lib/dpkg/status").stat().st_mtime_ns)
         if _read(HOME / "installed") != installed:
             _remove_installed()
