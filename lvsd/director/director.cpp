@@ -216,6 +216,7 @@ void Director::enter(Time now, Phase phase, const Observed& observed) {
 // The parts send, desire and store the results of this step.
 void Director::derive(Time now, const Observed& observed) {
     if (desired().is_running()) {
+        lifecycle_.derive(observed);
         reloader_.update_rollouts(now);
         cluster_.update_history(now);
         commands_.send_replies(now, observed);

@@ -92,7 +92,7 @@ private:
     FlowMonitor flows_{config_, paths_, cluster_.replica().reports(), handoff_, out_};
     Claims claims_{config_, out_, desired_};
     WitnessAgent witness_{config_, cluster_.replica(), handoff_, out_, desired_};
-    Mastership mastership_{config_, cluster_, witness_, claims_, handoff_, out_, desired_};
+    Mastership mastership_{config_, cluster_, witness_, claims_, lifecycle_, handoff_, out_, desired_};
     VirtualRouters routers_{config_, cluster_.replica(), mastership_, handoff_, out_, desired_};
     AnnouncedRoutes routes_;
     Reloader reloader_{config_, host_, cluster_, tls_, health_.self_check(), witness_, lifecycle_, out_, desired_};

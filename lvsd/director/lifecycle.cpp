@@ -60,6 +60,15 @@ bool Lifecycle::is_prepared(const Observed& observed, Progress progress) const {
     return progress.has_table && !engine_.is_waiting_for_verdicts() && !config_.lists().is_waiting();
 }
 
+bool Lifecycle::awaits_connections(const Observed& observed) const {
+    const bool synchronises = !desired_.kernel.value.sync_daemons.empty() && observed.ipvs_error.empty();
+    return synchronises && !resumes_ && !observed.has_caught_up;
+}
+
+void Lifecycle::derive(const Observed& observed) {
+    lacks_connections_.set(has_served_ && awaits_connections(observed));
+}
+
 bool Lifecycle::can_detach(const Observed& observed) const {
     if (stop_->signal != Signal::restart) return false;
     if (!has_served_) return has_former_warden_;
@@ -81,8 +90,6 @@ std::optional<Phase> Lifecycle::next_phase_to_stop(Time now, const Observed& obs
 
 std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, Progress progress) const {
     const bool is_late = now >= phase_ends_;
-    const bool needs_connections =
-        !resumes_ && !desired_.kernel.value.sync_daemons.empty() && observed.ipvs_error.empty();
     const auto if_so = [](bool condition, Phase next) { return condition ? std::optional(next) : std::nullopt; };
 
     switch (desired_.phase) {
@@ -90,9 +97,9 @@ std::optional<Phase> Lifecycle::next_phase(Time now, const Observed& observed, P
             return if_so(reading_ == Reading::done, Phase::preparing);
         case Phase::preparing:
             return if_so(is_late || is_prepared(observed, progress),
-                         needs_connections ? Phase::catching_up : Phase::taking_over);
+                         awaits_connections(observed) ? Phase::catching_up : Phase::taking_over);
         case Phase::catching_up:
-            return if_so(is_late || !needs_connections || observed.has_caught_up, Phase::taking_over);
+            return if_so(is_late || !awaits_connections(observed), Phase::taking_over);
         case Phase::taking_over:
             return Phase::serving;  // the drivers have given the handoff to the warden, and opened the proxy's sockets
         case Phase::stopping:

@@ -52,6 +52,13 @@ public:
     // later than the present one.
     void enter(Time now, Phase phase, const Observed& observed);
 
+    // Updates lacks_connections(). Call it in each step while the director runs.
+    void derive(const Observed& observed);
+
+    // Returns true if the director serves, although the master's connections have not arrived yet. Its routers run, so
+    // that they can replace a master that fails, and the ranking keeps them from preempting.
+    [[nodiscard]] bool lacks_connections() const { return lacks_connections_.value; }
+
     [[nodiscard]] bool is_stop_requested() const { return stop_.has_value(); }
 
     // Returns true if the director has ever entered the phase `serving`.
@@ -62,7 +69,9 @@ public:
     // Until the director has served, it hides the virtual routers, and reports if lvsd resumes the roles of a warden.
     void describe(Readings& readings) const override;
 
-    [[nodiscard]] std::uint64_t generation() const override { return static_cast<std::uint64_t>(desired_.phase); }
+    [[nodiscard]] std::uint64_t generation() const override {
+        return static_cast<std::uint64_t>(desired_.phase) + lacks_connections_.generation;
+    }
 
 private:
     enum class Reading : std::uint8_t { begin, host, lists, table, done };
@@ -71,6 +80,7 @@ private:
         Time warden_deadline{};  // a restart waits until then for a warden that is starting
     };
     [[nodiscard]] bool is_prepared(const Observed& observed, Progress progress) const;
+    [[nodiscard]] bool awaits_connections(const Observed& observed) const;
     [[nodiscard]] bool can_detach(const Observed& observed) const;
     void begin_stop(Time now, const Observed& observed);
 
@@ -88,6 +98,7 @@ private:
     Time phase_ends_ = Time::max();
     std::optional<Stop> stop_;
     bool has_served_ = false;
+    Versioned<bool> lacks_connections_;
 };
 
 }  // namespace lvs::director

@@ -29,6 +29,11 @@ std::string command_for(SelfCheckFault fault, const HostCommands& host) {
     return "lvsctl doctor";
 }
 
+// Returns for how long a backup waits for an advert, without the skew time of RFC 9568.
+Duration master_down_time(const RouterInstance& instance) {
+    return 3 * instance.master_interval;
+}
+
 class Search : private AlertList {
 public:
     Search(const Snapshot& snapshot, Problems problems, const HostCommands& host)
@@ -153,7 +158,7 @@ private:
     // Returns a router in this state that still gets the peer's adverts, although its lvsd is silent. Null: none does.
     [[nodiscard]] const Router* advertised_by(const Peer& peer, RouterState state) const {
         const auto gets_adverts = [&](const RouterInstance& instance) {
-            const auto master_down = 3 * instance.master_interval;
+            const auto master_down = master_down_time(instance);
 
             // After our takeover the former master may need a moment to step down.
             const auto settled = state == RouterState::master ? instance.since + master_down : WallTime{};
@@ -281,7 +286,7 @@ private:
 
     // A master would have been heard by now, and no director of the ranking can become one.
     [[nodiscard]] bool lacks_master(const Router& router, const RouterInstance& instance) const {
-        const bool has_listened = snapshot_.taken > instance.since + 3 * instance.master_interval;
+        const bool has_listened = snapshot_.taken > instance.since + master_down_time(instance);
         return has_listened && !instance.master && std::ranges::none_of(router.ranking, &RankedDirector::may_hold);
     }
 

@@ -114,7 +114,7 @@ private:
     void start(std::size_t i) {
         note("start director", i);
         auto& director = directors_.at(i);
-        director.lvsd.emplace(++starts_ * BulkSync::kTries);
+        director.lvsd.emplace(++starts_ * 1000);  // each request of a start takes one number
         director.lease_end.reset();
         if (director.has_left) director.lvsd->withdrawal.leave_at_once();
     }

@@ -31,8 +31,9 @@ BulkSync::Job BulkSync::update(Time now, bool is_on, bool is_master, const std::
     for (const auto& other : others)
         if (has_ended_ && other.last_report.conn_sync.served == sync_state_.wants) sync_state_.wants = 0;
 
+    if (is_joining() && is_master) end();
     if (job_ != Job::none) return Job::none;
-    if (begun_ && !has_ended_) job_ = join(now, others);
+    if (is_joining()) job_ = join(now, others);
     if (has_ended_ && is_on && is_master) job_ = serve(others);
     return job_;
 }
@@ -43,8 +44,13 @@ BulkSync::Job BulkSync::join(Time now, const std::vector<Member>& others) {
         if (!is_reachable(other) || !other.last_report.has_connections() || !theirs.is_on) continue;
 
         if (!outcome_) outcome_ = {other.last_report.name, {}};
-        sync_state_.wants = sync_state_.is_on ? number_ + tries_ : 0;
-        if (theirs.served != number_ + tries_) return Job::none;
+        if (!next_try_) next_try_ = now + pause_;
+
+        const auto request = number_ + tries_;
+        const bool is_served = theirs.served == request;
+        sync_state_.wants = sync_state_.is_on && now >= *next_try_ && !is_served ? request : 0;
+        if (!is_served) return Job::none;
+
         if (theirs.count != kFailed) outcome_->there = theirs.count;
         return Job::count;
     }
@@ -74,7 +80,14 @@ void BulkSync::on_done(std::uint32_t connections) {
     }
 
     outcome_->here = connections;
-    if (outcome_->is_whole() || ++tries_ == kTries) end();
+    if (outcome_->is_whole()) {
+        end();
+        return;
+    }
+
+    ++tries_;
+    pause_ = std::clamp(2 * pause_, kFirstPause, kLongestPause);
+    next_try_.reset();
 }
 
 void BulkSync::on_synced(std::uint32_t there, std::uint32_t here) {

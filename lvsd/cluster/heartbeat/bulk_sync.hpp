@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
-// A director that starts gets all connections of the master before its virtual routers run, so that it can preempt
-// without breaking any. Pure. Part of lvs_heartbeat.
+// A director that starts gets all connections of the master, so that it can preempt without breaking any.
+// Pure. Part of lvs_heartbeat.
 //
 //   joiner                                        master
 //   wants = N          ------ report ------>      tells all its connections to the synchronisation daemons
 //   counts its own     <----- report -------      told = N, count
-//   too few: wants = N + 1, at most kTries times
+//   too few: wants = N + 1, after a growing pause
 //
 // Reports repeat, so a lost one does no harm. Only a master sends its connections, because a backup can hold stale
 // ones. The joiner waits only for a master that is present and has synchronisation on. With a key it also notices a
-// master that no longer hears it. The daemon limits the total time.
+// master that no longer hears it. The wait has no time limit, but it ends when the joiner itself becomes master.
 //
 // In an active-active cluster (Membership), every director acts as a master. The joiner waits for the first of them.
 #pragma once
@@ -24,7 +24,8 @@ public:
     static constexpr Duration kListen = std::chrono::milliseconds(500);  // how long a joiner looks for a master
     // How long it looks if another director is heard but has not answered yet. A lost ARP request costs a second.
     static constexpr Duration kListenInHandshake = std::chrono::seconds(3);
-    static constexpr unsigned kTries = 3;
+    // The pause before the next request doubles, because the master reads its whole table for each one.
+    static constexpr Duration kFirstPause = std::chrono::milliseconds(250), kLongestPause = std::chrono::minutes(1);
     static constexpr std::uint32_t kFailed = UINT32_MAX;  // as a count: the master did not send its connections
 
     // `number` is not 0, and differs from that of every other start.
@@ -33,7 +34,7 @@ public:
     // Starts to look for a master. Call it when the IPVS table has its servers. Returns false if it has begun before.
     bool begin(Time now);
 
-    // Ends the wait, so that the virtual routers can run.
+    // Ends the wait, or says that there will be none.
     void end();
 
     // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
@@ -43,7 +44,8 @@ public:
     // Says whether a director is heard but has not answered yet. Call it before update().
     void set_handshake(bool is_pending) { listen_ = is_pending ? kListenInHandshake : kListen; }
 
-    [[nodiscard]] bool has_begun() const { return begun_.has_value(); }
+    // Returns true from begin() until the wait ends.
+    [[nodiscard]] bool is_joining() const { return begun_ && !has_ended_; }
 
     // Returns true once the joiner waits no longer, whether or not it has got the connections.
     [[nodiscard]] bool has_ended() const { return has_ended_; }
@@ -55,7 +57,7 @@ public:
     [[nodiscard]] Job update(Time now, bool is_on, bool is_master, const std::vector<Member>& others);
 
     // Ends the job that update() has returned; there must be one. `connections`: the number sent, or kFailed, for
-    // `send`, and the number here for `count`. With too few, the joiner asks again, at most kTries times in all.
+    // `send`, and the number here for `count`. With too few, the joiner asks again.
     void on_done(std::uint32_t connections);
 
     // If both directors use our kernel module, the module sends all connections and repairs losses itself. The master
@@ -85,6 +87,8 @@ private:
     Duration listen_ = kListen;
     bool has_ended_ = false;
     unsigned tries_ = 0;
+    Duration pause_{};
+    std::optional<Time> next_try_;  // absent: the pause has not begun
     Job job_ = Job::none;
     SyncState sync_state_;
     std::optional<Outcome> outcome_;

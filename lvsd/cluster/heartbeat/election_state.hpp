@@ -31,6 +31,7 @@ enum class Restraint : std::uint8_t {
     hold_down,     // it has had to yield, or has failed to take over
     cut,           // a network does not connect all directors, and this one may be on the wrong side
     failed_claim,  // from here on it also comes after the other backups
+    lacks_connections,
     old_configuration,
     no_witness,
 };

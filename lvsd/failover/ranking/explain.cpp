@@ -24,6 +24,7 @@ constexpr std::array kRestraints{"",
                                  "waits out its hold-down time",
                                  "does not reach the other directors on every network",
                                  "has failed in its last claim",
+                                 "still waits for the master's connections",
                                  "may have an old configuration",
                                  "cannot use the witness"};
 

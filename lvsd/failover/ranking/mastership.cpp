@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <ranges>
 #include <utility>
 
@@ -97,7 +98,7 @@ bool Mastership::is_on() const {
 
 std::uint64_t Mastership::sources() const {
     return routers_.generation + reach_.generation + peers_.generation + cluster_.generation() + witness_.generation() +
-           claims_.generation() + own_.routers.generation;
+           claims_.generation() + lifecycle_.generation() + own_.routers.generation;
 }
 
 Deadline Mastership::deadline() const {
@@ -191,6 +192,7 @@ Succession::Facts Mastership::facts_of(Time now, const Group& group) const {
                             .reaches_witness = witness_.is_usable(),
                             .is_stale = cluster_.is_stale().value,
                             .is_behind = cluster_.is_behind(),
+                            .lacks_connections = lifecycle_.lacks_connections(),
                             .other_members = cluster_.other_members(),
                             .restart_lease = engine_.config().global.restart_lease,
                             .has_witness = engine_.config().cluster.witness.has_value()};
@@ -411,7 +413,8 @@ void Mastership::show(Time now) {
         if (!why.empty() && (is_lasting || own.state.restraint == no_witness)) not_ready_reason = "it " + why;
 
         // The other restraints have a note or an alert of their own, or are over in a moment.
-        const bool needs_note = is_lasting || own.state.restraint == hold_down || own.state.restraint == failed_claim;
+        constexpr std::array kWithNote{hold_down, failed_claim, lacks_connections};
+        const bool needs_note = is_lasting || std::ranges::contains(kWithNote, own.state.restraint);
         if (needs_note && config.preempts && own.state.priority > master->state.priority)
             next.notes.push_back(
                 fmt::format("{} does not preempt, because this director {}", router, why_behind(own, *master, config)));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lvsd/cluster/cluster_agent.hpp"
+#include "lvsd/director/lifecycle.hpp"
 #include "lvsd/director/running_config.hpp"
 #include "lvsd/failover/claims/claims.hpp"
 #include "lvsd/failover/ranking/succession.hpp"
@@ -21,11 +22,12 @@ namespace lvs::director {
 class Mastership final : public Part {
 public:
     Mastership(RunningConfig& config, ClusterAgent& cluster, const WitnessAgent& witness, const Claims& claims,
-               HandoffWriter& handoff, Output& out, DesiredRouters& own)
+               const Lifecycle& lifecycle, HandoffWriter& handoff, Output& out, DesiredRouters& own)
         : config_(config),
           cluster_(cluster),
           witness_(witness),
           claims_(claims),
+          lifecycle_(lifecycle),
           handoff_(handoff),
           out_(out),
           own_(own) {}
@@ -90,6 +92,7 @@ private:
     ClusterAgent& cluster_;
     const WitnessAgent& witness_;
     const Claims& claims_;
+    const Lifecycle& lifecycle_;
     HandoffWriter& handoff_;
     Output& out_;
     DesiredRouters& own_;

@@ -276,6 +276,7 @@ Restraint Succession::restraint(Time now, const Facts& facts) const {
     // A master that has served through a restart trusts its configuration until a member shows a newer one.
     if (own_.is_master ? facts.is_behind : facts.is_stale) return Restraint::old_configuration;
 
+    if (facts.lacks_connections) return Restraint::lacks_connections;
     if (claim_failed_) return Restraint::failed_claim;
     if (is_cut()) return Restraint::cut;
     if (now < held_down_until_) return Restraint::hold_down;

@@ -41,6 +41,7 @@ public:
         ClaimResult claim = ClaimResult::none;
         bool gets_grants = true, reaches_witness = true;
         bool is_stale = false, is_behind = false;  // as ClusterAgent has them
+        bool lacks_connections = false;            // as Lifecycle has it
         std::size_t other_members = 0;
         Duration restart_lease{};
         bool awaits_restart = false;  // another lvsd restarts, and its warden has no cluster link

@@ -28,7 +28,7 @@ Machine Daemon::machine() const {
 }
 
 Daemon::Daemon(World& world, Host& host)
-    : world_(world), host_(host), bulk_sync_(host.starts * 100 + host.number * 10 + 1) {
+    : world_(world), host_(host), bulk_sync_(host.starts * 100'000 + host.number * 10'000 + 1) {
     Copies copies;
     copies.file = host.handoff;
     copies.spare = host.spare;

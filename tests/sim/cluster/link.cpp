@@ -85,7 +85,7 @@ void Daemon::stop_links(bool is_final) {
 
 void Daemon::on_phase() {
     if (desired().phase == director::Phase::catching_up) (void)bulk_sync_.begin(world_.now);
-    if (desired().phase == director::Phase::taking_over) bulk_sync_.end();
+    if (desired().phase == director::Phase::taking_over && !bulk_sync_.is_joining()) bulk_sync_.end();
 }
 
 void Daemon::tick() {
@@ -119,13 +119,14 @@ director::RemoteChoices Daemon::choices_of_peers() const {
 
 void Daemon::update_link(heartbeat::Effects effects) {
     const bool had_ended = bulk_sync_.has_ended();
-    if (!channel_ && bulk_sync_.has_begun()) bulk_sync_.end();
+    if (!channel_ && bulk_sync_.is_joining()) bulk_sync_.end();
     if (channel_ && desired().is_running()) {
         report_.routers = static_cast<std::uint32_t>(desired().config->routers.size());
         report_.masters = has_routers() ? static_cast<std::uint32_t>(desired().masters.value.size()) : 0;
         bulk_sync_.set_handshake(channel_->has_pending_handshake());
         const auto job = bulk_sync_.update(world_.now, !sync_daemons_.empty(), report_.has_connections(), members());
-        if (job == heartbeat::BulkSync::Job::send) after(world_.delay(2s), [this] { send_connections(); });
+        if (job == heartbeat::BulkSync::Job::send)
+            after(world_.delay(2s) + world_.transfer_delay, [this] { send_connections(); });
         if (job == heartbeat::BulkSync::Job::count)
             after(world_.delay(50ms), [this] {
                 bulk_sync_.on_done(static_cast<std::uint32_t>(host_.connections.size()));
@@ -143,8 +144,7 @@ void Daemon::update_link(heartbeat::Effects effects) {
 
 void Daemon::send_connections() {
     for (auto& other : world_.hosts) {
-        if (&other == &host_ || world_.is_partitioned || !other.daemon ||
-            other.daemon->desired().phase != director::Phase::catching_up)
+        if (&other == &host_ || world_.is_partitioned || !other.daemon || !other.daemon->bulk_sync_.is_joining())
             continue;
         for (const auto& connection : host_.connections) {
             world_.check_catch_up(other, connection);

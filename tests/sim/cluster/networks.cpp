@@ -265,6 +265,20 @@ void World::try_dead_master() {
             fail(host, "it has no servers, and takes over before a backup that has some");
 }
 
+void World::try_slow_transfer() {
+    const auto synchronises = [](const Host& host) { return !host.sync_daemons.empty(); };
+    if (!std::ranges::all_of(hosts, synchronises)) return;
+
+    auto& former = only_master();
+    say(&former, "loses power, and will wait long for the connections");
+    transfer_delay = 30s;
+    former.downtime = 13s;
+    lose_power(former);
+    wait(12s);
+    if (count_moves(30s) != 0) fail(former, "it preempts without the master's connections");
+    transfer_delay = {};
+}
+
 void World::try_two_masters() {
     say(nullptr, "the network splits, and only eth1 heals");
     cut_network(pick(delays_, hosts), 0, delays_);
@@ -286,9 +300,9 @@ void World::run_cuts() {
     wait(10s);
     for (int round = 0; round < 2; ++round) {
         wait(delay(2s));
-        constexpr std::array kFaults{&World::try_cut,          &World::try_cut,          &World::try_cut,
-                                     &World::try_lost_servers, &World::try_dead_servers, &World::try_dead_master,
-                                     &World::try_two_masters};
+        constexpr std::array kFaults{&World::try_cut,           &World::try_cut,          &World::try_cut,
+                                     &World::try_lost_servers,  &World::try_dead_servers, &World::try_dead_master,
+                                     &World::try_slow_transfer, &World::try_two_masters};
         (this->*pick(delays_, kFaults))();
         say(nullptr, "repair");
         network_cuts.clear();

@@ -557,6 +557,7 @@ public:
         std::function<bool(const Host&, const IpAddress&)> answers{};
     } neighborhood;
     std::optional<Duration> advert_interval;  // absent: 2 to 3 s, because fewer adverts make the simulator faster
+    Duration transfer_delay{};                // a master needs so much longer to send its connections
     std::optional<std::size_t> preferred;     // this host has a higher priority
     std::set<std::size_t> without_servers;    // the checks of these hosts fail
 
@@ -631,6 +632,7 @@ private:
     void try_lost_servers();
     void try_dead_servers();
     void try_dead_master();
+    void try_slow_transfer();
     void try_two_masters();
     void restart_during_fault();
     void recheck_all();

@@ -134,7 +134,7 @@ TEST(Ranking, AllDirectorsAgreeAndNoChainOfYieldsLeadsBack) {
             state.is_master = id == 1;
             state.unserved = std::string(random() % 3 / 2, static_cast<char>(1 + random() % 3));
             state.preempts = random() % 4 != 0;
-            state.restraint = random() % 2 == 0 ? Restraint::none : static_cast<Restraint>(random() % 8);
+            state.restraint = random() % 2 == 0 ? Restraint::none : static_cast<Restraint>(random() % 9);
             all.push_back({.id = id, .state = state});
         }
 

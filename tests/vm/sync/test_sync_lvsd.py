@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from labkit import topology
-from labkit.director import Director
+from labkit.director import Director, make_members
 from labkit.sessions import echo, says
 from labkit.waiting import wait_for
 
@@ -55,10 +55,23 @@ def cluster(make_cluster):
     return make_cluster(CLUSTER)
 
 
-def test_sessions_outlive_a_director_and_its_return(cluster):
+def echo_servers(cluster) -> list[socket.socket]:
     listeners = [cluster[name].in_namespace(lambda: socket.create_server(("0.0.0.0", 80))) for name in ("s1", "s2")]
     for listener in listeners:
         echo(listener)
+    return listeners
+
+
+def connect() -> socket.socket:
+    return socket.create_connection((CLUSTER.vip, 80), timeout=30)
+
+
+def adverts_received(director) -> int:
+    return director.status()["routers"][0]["instances"][0]["adverts_received"]
+
+
+def test_sessions_outlive_a_director_and_its_return(cluster):
+    listeners = echo_servers(cluster)
     first = Director(cluster["d1"], config(cluster, 150)).start()
     second = Director(cluster["d2"], config(cluster, 100)).start()
     first.wait_routers("master")
@@ -66,9 +79,6 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
     for director in (first, second):
         wait_for(lambda one=director: daemons(one.node) == BOTH, 20, "both daemons run")
         wait_for(lambda one=director: one.status()["daemon"]["ipvs"]["sync"] == "eth0", 20, "the status says so")
-
-    def connect():
-        return socket.create_connection((CLUSTER.vip, 80), timeout=30)
 
     sessions = [cluster["c1"].in_namespace(connect) for _ in range(SESSIONS)]
 
@@ -118,6 +128,35 @@ def test_sessions_outlive_a_director_and_its_return(cluster):
         20,
         "in sync",
     )
+    for one in (*sessions, *listeners):
+        one.close()
+
+
+def test_a_member_does_not_preempt_until_it_has_the_connections(cluster):
+    listeners = echo_servers(cluster)
+    text = config(cluster, 100).replace("priority = 100", 'preferred = "d1"')
+    first, second = make_members([cluster["d1"], cluster["d2"]], text)
+    first.stop()
+    second.wait_routers("master")
+    wait_for(lambda: daemons(second.node) == BOTH, 20, "both daemons run")
+
+    firewall = "table ip t { chain c { type filter hook input priority 0; udp dport 8848 drop; }; }"
+    cluster["d1"].run(["nft", firewall])
+    sessions = [cluster["c1"].in_namespace(connect) for _ in range(SESSIONS)]
+    assert all(says(session, b"before") for session in sessions)
+
+    first.start()
+    wait_for(lambda: "waits for the master's connections" in first.screen(), 60, "d1 says why it stays backup")
+
+    # Any backup waits for 3 s after it has met the master, which sends 50 adverts in 5 s.
+    heard = adverts_received(first)
+    wait_for(lambda: adverts_received(first) > heard + 50, 30, "d1 stays backup")
+    assert set(first.routers().values()) == {"backup"}
+
+    cluster["d1"].run(["nft", "delete table ip t"])
+    first.wait_routers("master", 90)
+    second.wait_routers("backup")
+    assert all(says(session, b"after") for session in sessions)
     for one in (*sessions, *listeners):
         one.close()
 

@@ -99,7 +99,8 @@ std::uint64_t Link::unsent() const {
 }
 
 Reply Link::defer(sd_bus_message* call, int (*send)(const Link&, sd_bus_message*, const Answer&)) {
-    // A client is not read meanwhile. A killed one would keep its place until the answer, which can take hours.
+    // The socket of a client is not read until its answer is sent, which can take hours. Without this watch, a client
+    // that was killed would count against the limit of connections all that time.
     if (role_ == Role::client) socket_.await_hangup([this] { shared_from_this()->lose(ECONNRESET, "connection"); });
 
     const auto kept = deferred_.emplace(deferred_.end(), sd_bus_message_ref(call), &sd_bus_message_unref);

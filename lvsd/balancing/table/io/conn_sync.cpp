@@ -140,15 +140,15 @@ void ConnSync::reconcile_peers() {
 
 void ConnSync::on_phase() {
     if (desired_.phase == Phase::catching_up && bulk_sync_.begin(monotonic_now())) await_bulk_sync();
-    if (desired_.phase == Phase::taking_over) end_bulk_sync();
+    if (desired_.phase == Phase::taking_over && !bulk_sync_.is_joining()) bulk_sync_.end();
 }
 
 void ConnSync::await_bulk_sync() {
-    if (desired_.phase != Phase::catching_up) return;
+    if (!desired_.is_running()) return;
     reconcile();
 
     if (bulk_sync_.has_ended())
-        callbacks_.on_change();
+        on_bulk_sync_ended();
     else
         bulk_sync_timer_.start(std::chrono::milliseconds(50), [this] { await_bulk_sync(); });
 }
@@ -332,9 +332,9 @@ void ConnSync::reconcile() {
                          });
 }
 
-void ConnSync::end_bulk_sync() {
+void ConnSync::on_bulk_sync_ended() {
     if (peer_reconciler_ && peer_reconciler_->when_synced({})) bulk_sync_.on_done(0);
-    bulk_sync_.end();
+    callbacks_.on_change();
 
     const auto& outcome = bulk_sync_.outcome();
     if (!outcome) return;

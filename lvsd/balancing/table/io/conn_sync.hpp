@@ -58,12 +58,12 @@ public:
     // calls does that once.
     void reconcile_soon();
 
-    // Call it when the phase has changed. In `catching_up` this director begins to get the master's connections. In
-    // `taking_over` it stops waiting for them, and emits how many it has got.
+    // Call it when the phase has changed. In `catching_up` this director begins to get the master's connections.
+    // When that ends, possibly in a later phase, it emits how many it has got.
     void on_phase();
 
-    // Returns whether the wait for the master's connections has ended, even if some of them are missing.
-    [[nodiscard]] bool has_caught_up() const { return bulk_sync_.has_ended(); }
+    // Returns whether the wait for the master's connections has ended, and its event is emitted. Some may be missing.
+    [[nodiscard]] bool has_caught_up() const { return bulk_sync_.has_ended() && !bulk_sync_timer_.is_pending(); }
 
     // Sends all connections before a planned failover. The kernel's own module may have left out young and idle ones.
     // It calls `done` once, also after a failure, which causes only an event. It sends nothing and calls `done` at once
@@ -91,7 +91,7 @@ private:
 
     void reconcile();
     void await_bulk_sync();
-    void end_bulk_sync();
+    void on_bulk_sync_ended();
     void reconcile_peers();
     void watch_link();
     void update_link();

@@ -29,14 +29,14 @@ public:
             const auto& outcome = node.machine.outcome();
             const bool is_whole = outcome && outcome->is_whole();
             ASSERT_TRUE(!is_whole || node.has == kAll);
-            ASSERT_TRUE(is_whole || dies_at_ < kSteps || node.losses >= BulkSync::kTries) << "it gave up too early";
+            ASSERT_TRUE(is_whole || dies_at_ < kSteps) << "it gave up";
         }
-        ASSERT_LE(tellings_, 2 * BulkSync::kTries);
+        ASSERT_LE(tellings_, 2 + nodes_[1].losses + nodes_[2].losses);
     }
 
 private:
-    static constexpr unsigned kSteps = 200;
-    static constexpr std::uint32_t kAll = 100;
+    static constexpr unsigned kSteps = 400;
+    static constexpr std::uint32_t kAll = 100, kMaxLosses = 5;
     struct Node {
         BulkSync machine;
         std::vector<Member> others = std::vector<Member>(3);
@@ -64,7 +64,7 @@ private:
     void send() {
         ++tellings_;
         for (auto& node : std::span(nodes_).subspan(1))
-            random_() % 2 == 0 ? node.has = kAll : ++node.losses;
+            random_() % 2 == 0 || node.losses == kMaxLosses ? node.has = kAll : ++node.losses;
     }
 
     std::mt19937 random_;
@@ -86,6 +86,21 @@ TEST(BulkSync, APendingHandshakeDelaysTheStartForALimitedTime) {
     (void)joiner.update(Time(2 * BulkSync::kListen), true, false, {});
     EXPECT_FALSE(joiner.has_ended());
     (void)joiner.update(Time(BulkSync::kListenInHandshake), true, false, {});
+    EXPECT_TRUE(joiner.has_ended());
+}
+
+TEST(BulkSync, TheJoinerWaitsForASlowMasterUntilItIsMasterItself) {
+    std::vector<Member> others(1);
+    others[0].last_report.masters = 1;
+    others[0].last_report.conn_sync.is_on = true;
+    BulkSync joiner(1);
+    joiner.begin(Time{});
+
+    const Time later(std::chrono::hours(1));
+    (void)joiner.update(later, true, false, others);
+    EXPECT_TRUE(joiner.is_joining());
+
+    (void)joiner.update(later, true, true, others);
     EXPECT_TRUE(joiner.has_ended());
 }
 
