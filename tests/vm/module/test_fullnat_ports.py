@@ -16,6 +16,7 @@ from labkit.waiting import wait_for
 LAB = {"ipvs": "bundled", "memory": 2048, "timeout": 900}
 
 FIRST, PORTS = 1024, 64_512
+ALL_PORTS = PORTS + 512  # with the pool for clients that come from a privileged port
 
 
 @pytest.fixture(scope="module")
@@ -189,7 +190,7 @@ def test_ports_run_out_only_for_established_connections(site):
         answer(site, own)
         forge(site, where[1], range(1, 60_001), wire.ACK)
         forge(site, where[1], range(60_001, 65_536), wire.SYN)
-        wait_for(lambda: counts()[0] >= PORTS - 2, 60, "every port but those of the director's two listeners is in use")
+        wait_for(lambda: counts()[0] >= ALL_PORTS - 2, 60, "all ports are in use but those of the two listeners")
         assert wait_for(served, 10, "a half-open connection gives way").name == "s1"
 
         answer(site, own)
@@ -198,7 +199,7 @@ def test_ports_run_out_only_for_established_connections(site):
         for _ in range(3):
             with pytest.raises(ConnectionRefusedError):
                 served()
-        assert counts() == (active, refused + 3) and active <= PORTS
+        assert counts() == (active, refused + 3) and active <= ALL_PORTS
 
         forge(site, where[1], range(30_000, 30_001), wire.RST)
         assert wait_for(served, 10, "a closed connection gives way").name == "s1"
