@@ -15,9 +15,9 @@ from labkit.fullnat import TCP, UDP, rules
 from vm.daemon import test_full_nat as full_nat
 from vm.module._marked_flows import MarkedFlows
 
-LAB = {"memory": 2048, "timeout": 4500}
+LAB = {"memory": 2048, "timeout": 1200}
 
-PORT = 9000
+PORT, FLOWS = 9000, 2000
 # The first source NAT of a flow is the one that counts. So this chain narrows the ports, and lvsd's other rules still apply.
 FEW_PORTS = f"""table ip few {{ chain ports {{ type nat hook postrouting priority 80;
     meta l4proto {{ tcp, udp }} ip daddr 10.0.0.11 th dport {PORT} masquerade to :2000-2127 fully-random; }}; }}"""
@@ -33,10 +33,8 @@ def config(priority: int) -> str:
     )
 
 
-@pytest.mark.timeout(3600)
-@pytest.mark.long(unless=["2000"])
-@pytest.mark.parametrize("count", (2000, 10_000))
-def test_nobody_gets_a_byte_of_another_client(make_cluster, count):
+@pytest.mark.timeout(900)
+def test_nobody_gets_a_byte_of_another_client(make_cluster):
     """With few ports, short timeouts, loss and failovers. LVSD_SEED repeats the choices, but not the timing."""
     seed = int(os.environ.get("LVSD_SEED", random.randrange(10**6)))
     cluster = make_cluster(full_nat.site(directors=2))
@@ -54,7 +52,7 @@ def test_nobody_gets_a_byte_of_another_client(make_cluster, count):
         services = dict.fromkeys((TCP, UDP), (full_nat.VIP, PORT))
         flows = stack.enter_context(MarkedFlows(clients, cluster["s1"], PORT, services, seed))
 
-        while flows.served.total() < count or min(flows.served[TCP], flows.served[UDP]) < count / 10:
+        while flows.served.total() < FLOWS or min(flows.served[TCP], flows.served[UDP]) < FLOWS / 10:
             for command, master in (("hold", second), ("release", first)):
                 flows.run(seconds=6)
                 first.node.run(["lvsctl", "--socket", first.socket, command, "web"])

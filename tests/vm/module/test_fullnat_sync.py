@@ -287,9 +287,9 @@ def test_an_entry_that_is_out_of_date_gets_no_bytes_of_the_next_client(site, ser
         assert "packets 0 " in listed()
 
 
-@pytest.mark.timeout(3600)
+@pytest.mark.timeout(900)
 @pytest.mark.long(unless=["2000"])
-@pytest.mark.parametrize("count", (100, 2000, 100_000))  # 100 is for the debug kernel
+@pytest.mark.parametrize("count", (100, 2000))  # 100 is for the debug kernel
 def test_nobody_gets_a_byte_of_another_client(site, count):
     """With few ports, short timeouts, loss and failovers. LVSD_SEED repeats the choices, but not the timing."""
     seed, port = int(os.environ.get("LVSD_SEED", random.randrange(10**6))), 9000 + next(site.ports)

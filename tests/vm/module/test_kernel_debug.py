@@ -226,7 +226,7 @@ def test_full_nat():
         "no:cacheprovider",
         *sorted(Path(__file__).parent.glob("test_fullnat*.py")),
         "-k",
-        "not (multipath or real_servers or ports_run_out or 2000 or 100000 or queries_a_second)",
+        "not (multipath or real_servers or ports_run_out or 2000 or queries_a_second)",
     )
     assert not kernel_complaints()
 
