@@ -181,7 +181,8 @@ def test_a_router_follows_the_quorum_of_a_service(cluster):
     assert director.routers() == {("web", "ipv4"): "master"}
     stop_web(cluster["s2"])
     director.wait_routers("fault")
-    assert director.status()["services"][0]["state"] == "degraded", "one server still serves"
+    service = director.status()["services"][0]
+    assert (service["state"], service["servers_up"]) == ("failing", 1), "one server works, but nobody has the address"
     assert VIP not in d1.addresses()
     start_web(cluster["s2"])
     director.wait_routers("master")
