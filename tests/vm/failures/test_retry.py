@@ -802,11 +802,11 @@ def make(make_cluster, forward, scheduler, version):
 class Datagrams:
     """One client's port."""
 
-    INTERVAL = 0.01  # seconds, as in the command below
+    INTERVAL_MS = 10
 
     def __init__(self, client, to):
         self.process = client.start(
-            "datagrams", ["lab-load", "udp", "--to", to, "--interval", "10ms", "--report", "100ms"]
+            "datagrams", ["lab-load", "udp", "--to", to, "--interval", f"{self.INTERVAL_MS}ms", "--report", "100ms"]
         )
 
     def lines(self):
@@ -909,7 +909,7 @@ def test_datagrams_leave_a_failed_server(make_cluster, forward, version):
         # The socket of a killed process takes datagrams until the kernel has closed it, and refuses none.
         killed = time.monotonic()
         cluster["s1"].web.stop(9)
-        swallowed = (time.monotonic() - killed) // Datagrams.INTERVAL
+        swallowed = (time.monotonic() - killed) * 1000 // Datagrams.INTERVAL_MS
         load.wait("s2 answers")
         total = load.end()
         print(f"{swallowed:.0f} datagrams were sent while s1 ended: {total}")

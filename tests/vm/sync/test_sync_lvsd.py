@@ -192,10 +192,8 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         for number, node in enumerate((d1, d2), 1):
             node.run(["sh", "-ec", f"ip addr add 10.9.0.{number}/24 dev sy0; ip link set sy0 up"])
 
-    def connect() -> socket.socket:
-        return stack.enter_context(
-            cluster["c1"].in_namespace(lambda: socket.create_connection((CLUSTER.vip, 80), timeout=30))
-        )
+    def open_session() -> socket.socket:
+        return stack.enter_context(cluster["c1"].in_namespace(connect))
 
     def has_arrived(session) -> bool:
         return f" {session.getsockname()[1]:04X} " in d2.run(["cat", "/proc/net/ip_vs_conn"]).stdout
@@ -204,8 +202,8 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         return d1.run(["lvsctl", "--socket", first.socket, "switchover"], check=False)
 
     with ExitStack() as stack:
-        for name in ("s1", "s2"):
-            echo(stack.enter_context(cluster[name].in_namespace(lambda: socket.create_server(("0.0.0.0", 80)))))
+        for listener in echo_servers(cluster):
+            stack.enter_context(listener)
         wire()
         first, second = (
             Director(node, config(cluster, priority, '[sync]\ninterface = "sy0"\n').replace("100ms", "500ms")).start()
@@ -217,7 +215,7 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
 
         d1.run(["ip", "link", "del", "sy0"])
         wait_for(lambda: "sy0 does not exist" in alerts(first).get("sync", ""), 20, "the status says so")
-        sessions = [connect()]
+        sessions = [open_session()]
         refused = hand_over()
         assert refused.returncode == 1 and "so they would break" in refused.stderr, refused
         wire()
@@ -228,12 +226,12 @@ def test_an_interface_that_is_made_again_and_a_hand_over_that_would_break_sessio
         d1.run(["ip", "link", "del", "sy0"])
         wire()
         second.process.send(signal.SIGCONT)
-        sessions.append(connect())
+        sessions.append(open_session())
         wait_for(lambda: says(sessions[1], b"more") and has_arrived(sessions[1]), 20, "the backup gets a new session")
 
         wait_for(lambda: not alerts(first).keys() & {"sync", "peer", "no-standby"}, 20, "all is well")
         d2.run(["nft", "table ip t { chain c { type filter hook input priority 0; udp dport 8848 drop; }; }"])
-        sessions.append(connect())
+        sessions.append(open_session())
         refused = hand_over()
         assert refused.returncode == 1 and "connections do not arrive at" in refused.stderr, refused
         assert set(first.routers().values()) == {"master"}
