@@ -26,6 +26,10 @@ void BulkSync::end() {
     sync_state_.wants = 0;
 }
 
+void BulkSync::skip() {
+    if (!begun_) end();
+}
+
 BulkSync::Job BulkSync::update(Time now, bool is_on, bool is_master, const std::vector<Member>& others) {
     sync_state_.is_on = is_on;
     for (const auto& other : others)

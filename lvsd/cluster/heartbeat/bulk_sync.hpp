@@ -10,7 +10,8 @@
 //
 // Reports repeat, so a lost one does no harm. Only a master sends its connections, because a backup can hold stale
 // ones. The joiner waits only for a master that is present and has synchronisation on. With a key it also notices a
-// master that no longer hears it. The wait has no time limit, but it ends when the joiner itself becomes master.
+// master that no longer hears it. The wait has no time limit. It ends early if no such master is left, or if the
+// joiner itself becomes master.
 //
 // In an active-active cluster (Membership), every director acts as a master. The joiner waits for the first of them.
 #pragma once
@@ -36,6 +37,9 @@ public:
 
     // Ends the wait, or says that there will be none.
     void end();
+
+    // Says that there will be no wait. It does nothing after begin().
+    void skip();
 
     // Asks the master for all connections once more, after synchronisation was interrupted. Nothing waits for them.
     // Call it only after end().

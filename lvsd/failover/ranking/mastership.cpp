@@ -412,7 +412,7 @@ void Mastership::show(Time now) {
         const auto why = why_not_ready(own, *master, config);
         if (!why.empty() && (is_lasting || own.state.restraint == no_witness)) not_ready_reason = "it " + why;
 
-        // The other restraints have a note or an alert of their own, or are over in a moment.
+        // A restraint that is not listed has a note or an alert of its own, or is over in a moment.
         constexpr std::array kWithNote{hold_down, failed_claim, lacks_connections};
         const bool needs_note = is_lasting || std::ranges::contains(kWithNote, own.state.restraint);
         if (needs_note && config.preempts && own.state.priority > master->state.priority)

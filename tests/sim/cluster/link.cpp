@@ -85,7 +85,7 @@ void Daemon::stop_links(bool is_final) {
 
 void Daemon::on_phase() {
     if (desired().phase == director::Phase::catching_up) (void)bulk_sync_.begin(world_.now);
-    if (desired().phase == director::Phase::taking_over && !bulk_sync_.is_joining()) bulk_sync_.end();
+    if (desired().phase == director::Phase::taking_over) bulk_sync_.skip();
 }
 
 void Daemon::tick() {

@@ -140,7 +140,7 @@ void ConnSync::reconcile_peers() {
 
 void ConnSync::on_phase() {
     if (desired_.phase == Phase::catching_up && bulk_sync_.begin(monotonic_now())) await_bulk_sync();
-    if (desired_.phase == Phase::taking_over && !bulk_sync_.is_joining()) bulk_sync_.end();
+    if (desired_.phase == Phase::taking_over) bulk_sync_.skip();
 }
 
 void ConnSync::await_bulk_sync() {
