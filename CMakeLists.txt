@@ -80,7 +80,6 @@ target_compile_options(lvs_options INTERFACE
     -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -fno-strict-aliasing -fstack-protector-strong
     $<$<CXX_COMPILER_ID:GNU>:-fno-coroutines> # lvsd uses none, and Asio compiles faster without
     $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>) # KiB; g++ collects its garbage less often
-target_compile_definitions(lvs_options INTERFACE LVSD_VERSION="${LVSD_VERSION}")
 if(CMAKE_UNITY_BUILD)
     # g++ takes the joined files for headers, and warns of their private types.
     target_compile_options(lvs_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

@@ -18,6 +18,7 @@
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/io/usage.hpp"
 #include "lvsd/base/log.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/config/config.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/failover/announce/io/exabgp.hpp"
@@ -113,7 +114,7 @@ void declare(CLI::App& cli, Arguments& arguments) {
         ->check(CLI::IsMember({"error", "warning", "notice", "info", "debug"}))
         ->capture_default_str();
 
-    cli.set_version_flag("--version", "lvsd " LVSD_VERSION);
+    cli.set_version_flag("--version", fmt::format("lvsd {}", lvs::kVersion));
     cli.footer(
         "Examples:\n"
         "  lvsd run :8080 localhost:8001 localhost:8002\n"

@@ -88,10 +88,10 @@ bool HttpExchange::feed(std::span<const std::uint8_t> bytes) {
 
 void HttpExchange::feed_http1(std::string_view bytes) {
     // The parser would wait for the end of the line, and a server of another protocol may never send one.
-    constexpr std::string_view kVersion = "HTTP/1.";
-    for (std::size_t i = 0; i < bytes.size() && beginning_.size() < kVersion.size(); ++i)
+    constexpr std::string_view kProtocol = "HTTP/1.";
+    for (std::size_t i = 0; i < bytes.size() && beginning_.size() < kProtocol.size(); ++i)
         if (!std::string_view(" \t\r\n").contains(bytes[i])) beginning_ += bytes[i];
-    if (!http::is_same(beginning_, kVersion.substr(0, beginning_.size()))) error_ = "it does not begin with HTTP/1";
+    if (!http::is_same(beginning_, kProtocol.substr(0, beginning_.size()))) error_ = "it does not begin with HTTP/1";
 
     while (error_.empty() && !is_complete()) {
         auto message = http1_->next(bytes);

@@ -7,15 +7,18 @@
 #include <algorithm>
 #include <tuple>
 
+#include "lvsd/base/version.hpp"
 #include "lvsd/config/value.hpp"
 
 namespace lvs::config {
 namespace {
 
-constexpr std::string_view kHead = R"(.\" SPDX-License-Identifier: GPL-2.0-or-later
+constexpr std::string_view kTitle = R"(.\" SPDX-License-Identifier: GPL-2.0-or-later
 .\" Made from the tables of the parser by lvsd --print-manual; do not edit.
-.TH LVSD.TOML 5 "2026-12-31" "lvsd )" LVSD_VERSION R"(" "File formats"
-.SH NAME
+.TH LVSD.TOML 5 "2026-12-31" "lvsd {}" "File formats"
+)";
+
+constexpr std::string_view kHead = R"(.SH NAME
 lvsd.toml \- configuration of the Linux Virtual Server daemon
 .SH SYNOPSIS
 .I /etc/lvsd/lvsd.toml
@@ -302,7 +305,8 @@ std::string servers_of(std::span<const KindSpec> kinds) {
 }  // namespace
 
 std::string manual(std::span<const KindSpec> kinds) {
-    std::string out(kHead);
+    auto out = fmt::format(kTitle, kVersion);
+    out += kHead;
     out += ".SH \"KEYS BEFORE THE FIRST TABLE\"\n" + entries(top_keys());
     for (const auto& section : sections())
         out += fmt::format(".SH \"{}\"\n{}\n{}", roff(title_of(section)), roff(section.doc), keys_in(section));

@@ -7,6 +7,7 @@
 
 #include "lvsd/base/printable.hpp"
 #include "lvsd/base/text.hpp"
+#include "lvsd/base/version.hpp"
 
 namespace lvs::providers {
 
@@ -29,7 +30,7 @@ std::string print_request(const Url& url, const std::string& token, const HttpRe
     if (!url.query.empty()) target += (request.query.empty() ? '?' : '&') + url.query;
 
     auto text = fmt::format("GET {} HTTP/1.1\r\nHost: {}\r\n", target, url.authority);
-    text += "User-Agent: lvsd/" LVSD_VERSION "\r\nAccept: application/json\r\n";
+    text += fmt::format("User-Agent: lvsd/{}\r\nAccept: application/json\r\n", kVersion);
     if (!token.empty()) text += fmt::format("Authorization: Bearer {}\r\n", token);
     return text + "\r\n";
 }

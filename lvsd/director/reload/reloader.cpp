@@ -7,6 +7,7 @@
 
 #include "lvsd/api/commands/replies.hpp"
 #include "lvsd/base/messages.hpp"
+#include "lvsd/base/version.hpp"
 
 namespace lvs::director {
 namespace {
@@ -31,7 +32,7 @@ void Reloader::start(Time now, ConfigLoaded loaded) {
     cluster_.history().record_start(now, rollouts_.revision_of(first, summary), first.candidate->files.bundle);
     commit(now, first);
     out_.emit(now, events::daemon_event(ev::start, Level::notice, "started",
-                                        {{"version", LVSD_VERSION},
+                                        {{"version", kVersion},
                                          {"config", config_.path()},
                                          {"routers", fmt::format("{}", engine_.config().routers.size())},
                                          {"services", fmt::format("{}", engine_.config().services.size())}}));

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "lvsd/base/version.hpp"
 #include "lvsd/status/snapshot/service_parts.hpp"
 #include "lvsd/status/stalls.hpp"
 #include "vrrp/describe.hpp"
@@ -239,7 +240,7 @@ status::Snapshot build_snapshot(const Readings& readings, const engine::Engine& 
     snapshot.taken = readings.taken;
     snapshot.server_traffic = readings.server_traffic;
     snapshot.daemon = readings.daemon;
-    snapshot.daemon.version = LVSD_VERSION;
+    snapshot.daemon.version = kVersion;
     snapshot.cluster = readings.cluster;
 
     snapshot.daemon.ipvs.services = engine.desired().size() - engine.vias();

@@ -8,6 +8,7 @@
 
 #include "lvsd/base/io/usage.hpp"
 #include "lvsd/base/io/user_folders.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/tools/ctl/command.hpp"
 #include "lvsd/tools/ctl/draft.hpp"
 #include "lvsd/tools/ctl/outcome.hpp"
@@ -73,7 +74,7 @@ void declare_common(Frame& frame) {
     frame.app.add_option("-H,--host", frame.context.host, "run the command over SSH on [USER@]HOST[:PORT]")
         ->type_name("HOST");
     frame.app.add_option(ctl::kSshOption, frame.ssh_person)->group("");
-    frame.app.set_version_flag("--version", "lvsctl " LVSD_VERSION);
+    frame.app.set_version_flag("--version", fmt::format("lvsctl {}", kVersion));
     frame.app.add_flag("--json", frame.context.json, "print JSON for programs");
     frame.app.add_flag("--no-pager", frame.no_pager, "print long tables without a pager");
     frame.app.footer(

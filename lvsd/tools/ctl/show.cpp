@@ -9,6 +9,7 @@
 
 #include <boost/json/serialize.hpp>
 #include "lvsd/base/suggest.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/tools/ctl/command.hpp"
 #include "lvsd/tools/ctl/lists.hpp"
 #include "lvsd/tools/ctl/outcome.hpp"
@@ -235,11 +236,11 @@ public:
         const auto json = fetch_description(context.source);
         const auto snapshot = json ? status::parse_json(*json) : std::unexpected(json.error());
         if (context.json) {
-            boost::json::object versions{{"lvsctl", LVSD_VERSION}, {"lvsd", nullptr}};
+            boost::json::object versions{{"lvsctl", kVersion}, {"lvsd", nullptr}};
             if (snapshot) versions["lvsd"] = snapshot->daemon.version;
             return report_json(boost::json::serialize(versions));
         }
-        return print(fmt::format("lvsctl {}\n{}\n", LVSD_VERSION,
+        return print(fmt::format("lvsctl {}\n{}\n", kVersion,
                                  snapshot ? "lvsd " + printable(snapshot->daemon.version) : "lvsd not reachable"));
     }
 };

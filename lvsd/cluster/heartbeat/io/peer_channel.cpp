@@ -7,6 +7,7 @@
 
 #include "lvsd/base/io/route.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/host/preflight/io/host_facts.hpp"
 
 namespace lvs::director {
@@ -52,7 +53,7 @@ void PeerChannel::configure(const model::Config& config, const Files& files, con
     config_since_ = now - Duration(std::max<std::int64_t>(wall_clock_ns() - files.changed_ns, 0));
 
     report_.config_time = {};
-    report_.version = LVSD_VERSION;
+    report_.version = kVersion;
     report_.id = id();
     digest_ = digest->hash();
     if (config.announcing.table && report_.announcing.membership == heartbeat::Membership::none)

@@ -11,6 +11,7 @@
 
 #include "checkers/checkers.hpp"
 #include "lvsd/base/io/runtime.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/certificates/certificates.hpp"
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
 #include "lvsd/cluster/replication/io/store_files.hpp"
@@ -175,7 +176,7 @@ std::string manifest_of(const Request& request, const Summary& summary) {
     for (const auto& path : summary.files)
         files.push_back(boost::json::object{{"path", path}, {"restricted", config::is_restricted(path)}});
     return serialize(boost::json::object{{"format", kFormat},
-                                         {"version", LVSD_VERSION},
+                                         {"version", kVersion},
                                          {"director", summary.director},
                                          {"taken_us", summary.taken_us},
                                          {"config", request.config},

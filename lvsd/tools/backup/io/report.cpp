@@ -14,6 +14,7 @@
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/base/messages.hpp"
 #include "lvsd/base/text.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/director/io/run.hpp"
 #include "lvsd/tools/backup/io/backup.hpp"
 
@@ -113,7 +114,7 @@ std::map<std::string, std::string> report_files(const Request& request) {
         {"check.txt", check_of_file(request)},
         {"journal.txt", public_journal(output_of("journalctl -q -a -u lvsd.service -p info -n 5000 -o json", request))},
         {"system.txt",
-         "lvsd " LVSD_VERSION "\n\n" +
+         fmt::format("lvsd {}\n\n", kVersion) +
              transcript_of({"date -u", "uname -a", "cat /etc/os-release /proc/uptime /proc/loadavg /proc/meminfo",
                             "nproc", "df -h /var/lib /var/log", "grep ip_vs /proc/modules",
                             "dmesg | grep -iE 'ip_?vs|lvs[d_]' | tail -n 500"},

@@ -9,6 +9,7 @@
 #include <array>
 
 #include "checkers/checkers.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/tools/import/import.hpp"
 
 namespace {
@@ -68,7 +69,7 @@ int main(int argc, char** argv) {
                 fmt::print("{}", kUsage);
                 return 0;
             case 'V':
-                fmt::print("lvsd-import " LVSD_VERSION "\n");
+                fmt::print("lvsd-import {}\n", lvs::kVersion);
                 return 0;
             case -1:
                 return optind == argc ? refuse_usage() : print_import({argv + optind, argv + argc}, host);

@@ -10,12 +10,13 @@
 #include <thread>
 
 #include "lvsd/base/io/usage.hpp"
+#include "lvsd/base/version.hpp"
 #include "lvsd/tools/snmp/io/io.hpp"
 
 int main(int argc, char** argv) {
     std::string socket = "/run/lvsd/lvsd.sock", agentx, router_id;
     CLI::App app("Serves the status of lvsd to snmpd, as KEEPALIVED-MIB.", "lvsd-snmp");
-    app.set_version_flag("--version", "lvsd-snmp " LVSD_VERSION);
+    app.set_version_flag("--version", fmt::format("lvsd-snmp {}", lvs::kVersion));
     app.add_option("--socket", socket, "the private socket of lvsd")->type_name("PATH")->capture_default_str();
     app.add_option("-x,--agentx", agentx, "agentXSocket of snmpd.conf; default: /var/agentx/master")
         ->type_name("ADDRESS");
