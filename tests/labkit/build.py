@@ -77,11 +77,14 @@ def _build(preset: str, targets: tuple) -> None:
     say(f"building build/{preset}" + (f": {' '.join(targets)}" if targets else ""))
     ninja = ["ninja", "-C", str(BUILD / preset), "-j", str(host.compilers())]
     _run([*ninja, "build.ninja"], environment, preset)  # configures again, if need be: then the steps are known
-    estimate = _estimate([*ninja, "-n", *targets], environment, BUILD / preset)
+    estimate = _estimate(BUILD / preset, targets, environment)
     _run([*ninja, *targets], environment, preset, estimate)
 
 
-def _estimate(dry_run: list[str], environment, folder: Path) -> Estimate:
+def _estimate(folder: Path, targets: tuple, environment) -> Estimate:
+    # A dry run of build.ninja itself ends where CMake checks its globs, because ninja expects a new file then.
+    (folder / "dry-run.ninja").write_text("include build.ninja\n")
+    dry_run = ["ninja", "-C", folder, "-f", "dry-run.ninja", "-n", *targets]
     listing = subprocess.run(dry_run, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     return Estimate({step: cost(step, ROOT, folder) for step in steps(listing.stdout)}, host.compilers())
 

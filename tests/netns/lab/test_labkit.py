@@ -330,6 +330,18 @@ def test_what_is_large_takes_longer(tmp_path):
     ]
 
 
+def test_the_estimate_has_every_step_although_cmake_watches_a_folder(tmp_path):
+    (tmp_path / "CMakeLists.txt").write_text(
+        "cmake_minimum_required(VERSION 4.4)\n"
+        "project(page NONE)\n"
+        "file(GLOB sources CONFIGURE_DEPENDS *.ts)\n"
+        'add_custom_target(page COMMAND true COMMENT "Building the page")\n'
+    )
+    subprocess.run(["cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build"], check=True)
+
+    assert list(build._estimate(tmp_path / "build", ("page",), os.environ).costs) == ["Building the page"]
+
+
 def test_two_labs_do_not_build_at_once(tmp_path, monkeypatch):
     monkeypatch.setattr(build, "BUILD", tmp_path)
     monkeypatch.setattr(build.packages, "ensure", lambda *_: None)
