@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from labkit import build, packages
 from labkit.paths import ROOT
 
 LAB = {"size": "long"}
@@ -16,12 +17,12 @@ LAB = {"size": "long"}
 RECIPES = Path(__file__).with_name("recipes")
 STUB = '// SPDX-License-Identifier: GPL-2.0\n#define LVS_STUB "newest"\n#include "stub.h"\n'
 
-# The new key changes model.hpp, so nearly everything is compiled again: about 20 minutes on one slow core.
+# The new key changes model.hpp, so nearly everything is compiled again.
 pytestmark = pytest.mark.timeout(3000)
 
 
 def run(*command, cwd, timeout=2700) -> str:
-    environment = dict(os.environ, CCACHE_BASEDIR=str(cwd), CCACHE_NOHASHDIR="1")
+    environment = dict(os.environ, CCACHE_BASEDIR=str(cwd), CCACHE_NOHASHDIR="1", LVSD_PRESET="dev")
     done = subprocess.run(
         [str(word) for word in command],
         text=True,
@@ -126,14 +127,15 @@ def tree(tmp_path_factory) -> Path:
     contributor.add_a_kind_of_check()
     contributor.add_a_scheduler()
     contributor.add_a_key()
-    run("cmake", "--preset", "release", cwd=copy)
-    run("cmake", "--build", "--preset", "release", "--target", "lvsd-all", "lab-load", cwd=copy)
+    packages.ensure(*build.groups("dev"))
+    run("cmake", "--preset", "dev", cwd=copy)
+    run("cmake", "--build", "--preset", "dev", "--target", "lvsd-all", "lab-load", cwd=copy)
     yield copy
     shutil.rmtree(copy, ignore_errors=True)
 
 
 def test_the_new_kind_is_known_everywhere(tree, tmp_path):
-    lvsd = tree / "build/release/bin/lvsd"
+    lvsd = tree / "build/dev/bin/lvsd"
     assert '"begins":{' in run(lvsd, "--print-schema", cwd=tree)
     assert ".SS banner\n" in run(lvsd, "--print-manual", cwd=tree)
     config = tmp_path / "lvsd.toml"
@@ -148,7 +150,7 @@ def test_the_new_kind_is_known_everywhere(tree, tmp_path):
 
 
 def test_the_new_key_is_known_everywhere(tree, tmp_path):
-    lvsd = tree / "build/release/bin/lvsd"
+    lvsd = tree / "build/dev/bin/lvsd"
     assert '"nap":{' in run(lvsd, "--print-schema", cwd=tree)
     assert ".B nap\nHow long lvsd rests.\n" in run(lvsd, "--print-manual", cwd=tree)
     config = tmp_path / "lvsd.toml"

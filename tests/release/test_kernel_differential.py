@@ -36,23 +36,12 @@ SOME = (
     "sockopt_*",
     "random_*_00[0-5]",
 )
-FEW = (
-    "existence",
-    "service_*",
-    "nat_*",
-    "sctp_states_oneway_10",
-    "schedule_wrr*",
-    "hooks_nat?",
-    "errors_*",
-    "large_segments*",
-    "fragmented_*",
-    "sysctl_names_*",
-)
+ON_THE_NEWEST = (*SOME, "persistent_on_the_last_port*")
 
 
 @pytest.fixture(
     scope="module",
-    params=[("6.1", SOME), pytest.param(("new", FEW), marks=pytest.mark.long)],
+    params=[("6.1", SOME), pytest.param(("new", ON_THE_NEWEST), marks=pytest.mark.long)],
     ids=lambda param: param[0],
 )
 def transcripts(request, tmp_path_factory):
@@ -67,8 +56,6 @@ def transcripts(request, tmp_path_factory):
             "--kernel",
             kernel,
             *only,
-            "--timeout",
-            "600",
             "--keep",
             folder,
         ],
@@ -80,11 +67,11 @@ def transcripts(request, tmp_path_factory):
     return folder, done
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(3000)
 def test_ours_does_what_the_kernels_own_does(transcripts):
     folder, done = transcripts
     assert done.returncode == 0, done.stdout
-    assert len(compare.load(folder / "stock-0.json")) > 40
+    assert len(compare.load(folder / "stock-0.json")) > 100
     assert " 0 differ" in done.stdout
 
 
