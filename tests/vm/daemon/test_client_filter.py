@@ -52,6 +52,9 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
     def has_table():
         return "lvsd_clients" in node.run(["nft", "list", "tables"]).stdout
 
+    def fast_paths():
+        return [each["fast_path"] for each in director.status()["services"]]
+
     director = Director(node, config("")).start()
     wait_for(lambda: all(is_served(bad, *way) for way in ways), 60, "everybody is served")
     with bad.in_namespace(lambda: socket.create_connection((network.vip, 7), 20)) as session:
@@ -65,7 +68,8 @@ def test_only_allowed_clients_reach_the_servers(make_cluster, forward):
         session.sendall(REQUEST)
         assert session.recv(100), "a reload cuts no connection"
     if is_ours():
-        assert {each["fast_path"]["blocker"] for each in director.status()["services"]} == {""}
+        wait_for(lambda: all(fast_paths()), 60, "lvsd has read the state of the fast path")
+        assert {each["blocker"] for each in fast_paths()} == {""}
     node.run(["nft", "flush", "ruleset"])
     wait_for(has_table, 60, "lvsd repairs the table")
     assert not is_served(bad, *ways[0])
