@@ -12,16 +12,13 @@
 namespace lvs::ctl {
 namespace {
 
-// Some engines replace an unhealthy container. So an urgent alert does not count if this director does its work, and
-// the fault is that of a server, of a certificate, of the other director, of a file that is not loaded, or of the past
-// hour.
+// Some engines replace an unhealthy container. So an alert counts only if this director does not do its work.
 bool is_own_failure(const status::Alert& alert) {
-    using Kind = status::AlertKind;
-    constexpr std::array kElsewhere{
-        Kind::no_standby, Kind::service_down,          Kind::two_primaries,  Kind::deposed,        Kind::check_refused,
-        Kind::no_answers, Kind::route_failing,         Kind::no_certificate, Kind::config_invalid, Kind::config_fork,
-        Kind::full,       Kind::source_port_exhausted, Kind::data_loss,      Kind::no_master,      Kind::gateway};
-    return alert.kind == Kind::starting || (alert.is_urgent && std::ranges::count(kElsewhere, alert.kind) == 0);
+    using enum status::AlertKind;
+    constexpr std::array kOwn{starting,         self_check, table, drift,         listen,       checker,
+                              two_masters,      no_lease,   claim, config_behind, router_fault, router_failed,
+                              address_conflict, announce};
+    return std::ranges::contains(kOwn, alert.kind);
 }
 
 class HealthProbe : public Command {

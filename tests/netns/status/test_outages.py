@@ -162,6 +162,8 @@ def all_weights_are_zero(site):
 @outage("10.77.0.101")
 def the_address_has_a_typo(site):
     site.apply(CONFIG.replace(f"{VIP}:80", "10.77.0.101:80"))
+    wait_for(site.d1.alerts, 30, "lvsd notices it")
+    assert site.d1.lvsctl("health", check=False).returncode == 0, "a new container would not mend the file"
 
 
 @outage("secure get no valid certificate.*www.example.org.*has expired", "secure")
