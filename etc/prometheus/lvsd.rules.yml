@@ -32,11 +32,12 @@ groups:
             {{ . | first | label "kind" }}{{ end }}
           description: "Run lvsctl doctor on any director. Its first line names the cause."
 
-      # It waits longer, because the same fault may yet turn out to be an outage.
+      # It waits longer, because the same fault may yet turn out to be an outage. Only an outage of the directors silences
+      # this rule and the following ones, because a service can lack its servers for days.
       - alert: LvsdAtRisk
         expr: >-
           group by (job, cluster) (lvsd_outage{harm="later"})
-          unless on (job, cluster) lvsd_outage{harm="now"}
+          unless on (job, cluster) lvsd_outage{harm="now", service=""}
           unless on (job, cluster) sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1
         for: 1m
         labels: { severity: critical }
@@ -55,9 +56,13 @@ groups:
           summary: "No director answers"
           description: "Prometheus cannot read the metrics of any director. If no lvsd runs, nobody serves the clients."
 
-      # Directors that do not hear each other at all cannot notice this.
+      # Directors that do not hear each other at all cannot notice this. One that has also lost its servers pages already,
+      # with an outage that no other director has.
       - alert: LvsdNotOneMaster
-        expr: sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1 unless on (job, cluster) lvsd_outage{harm="now"}
+        expr: >-
+          sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1
+          unless on (job, cluster) lvsd_outage{harm="now", service=""}
+          unless on (job, cluster) count by (job, cluster, service) (lvsd_outage{harm="now"}) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -65,7 +70,7 @@ groups:
           description: "Run lvsctl doctor on each director, and check the network and the firewalls between them."
 
       - alert: LvsdWarning
-        expr: group by (job, cluster, kind) (lvsd_alert{urgent="no"}) unless on (job, cluster) lvsd_outage{harm="now"}
+        expr: group by (job, cluster, kind) (lvsd_alert{urgent="no"}) unless on (job, cluster) lvsd_outage{harm="now", service=""}
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -275,28 +275,15 @@ void fill_report(heartbeat::Report& report, const OwnState& own) {
     report.announcing.is_announcing = own.is_announcing;
 }
 
-void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot,
-                 std::span<const heartbeat::Member> others) {
+void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot) {
     report.servers_up = static_cast<std::uint32_t>(snapshot.daemon.totals.servers_up);
     report.servers_total = static_cast<std::uint32_t>(snapshot.daemon.totals.servers);
     report.announcing.tables = tables_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
 
-    auto known_to_all = UINT64_MAX;
-    for (const auto& other : others)
-        if (other.state == PeerState::present) known_to_all &= other.last_report.alert_kinds;
-
-    report.alert.clear();
-    report.alert_kind.reset();
-    report.alert_kinds = 0;
-    for (const auto& alert : snapshot.daemon.alerts) {
-        const auto kind = std::uint64_t{1} << (std::to_underlying(alert.kind) % 64);
-        report.alert_kinds |= kind;
-        if (report.alert_kind || (known_to_all & kind) != 0) continue;
-
-        report.alert = alert.summary;
-        report.alert_kind = std::to_underlying(alert.kind);
-    }
+    const auto& alerts = snapshot.daemon.alerts;
+    report.alert = alerts.empty() ? "" : alerts.front().summary;
+    report.alert_kind = alerts.empty() ? std::nullopt : std::optional(std::to_underlying(alerts.front().kind));
 }
 
 std::vector<IpAddress> advert_senders(const OwnState& own) {

@@ -41,8 +41,7 @@ struct OwnState {
 void fill_report(heartbeat::Report& report, const OwnState& own);
 
 // Sets the fields that the other directors only show: servers, connections, Maglev tables and the first alert.
-void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot,
-                 std::span<const heartbeat::Member> others);
+void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot);
 
 // Returns the addresses from which adverts of our routers have come, except for link-local ones.
 [[nodiscard]] std::vector<IpAddress> advert_senders(const OwnState& own);

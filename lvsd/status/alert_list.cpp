@@ -33,6 +33,8 @@ void AlertList::merge(const Alert& alert) {
         counts_[alert.kind] += alert.more;
     else if (count(alert.kind))
         add(alert);
+    else
+        newest_left_out_[alert.kind] = std::max(newest_left_out_[alert.kind], alert.since);
 }
 
 std::vector<Alert> AlertList::take() {
@@ -40,7 +42,7 @@ std::vector<Alert> AlertList::take() {
         if (count <= kMaxAlertsPerKind) continue;
 
         const auto more = count - kMaxAlertsPerKind;
-        add(kind, {}, fmt::format("{} more {}", more, row_of(kind).rest), "", row_of(kind).list);
+        add(kind, newest_left_out_[kind], fmt::format("{} more {}", more, row_of(kind).rest), "", row_of(kind).list);
         alerts_.back().more = more;
     }
 

@@ -24,14 +24,19 @@ public:
     void add(AlertKind kind, WallTime since, std::string_view summary, std::string_view detail,
              std::string_view command, HostFault possible_cause = HostFault::none);
 
-    // Counts an alert that take() of another list has returned, and adds it if there is room.
+    // Counts an alert, and adds it if there is room. It may be one that take() of another list has returned.
     void merge(const Alert& alert);
 
+    // Returns the alerts that were added so far.
+    [[nodiscard]] const std::vector<Alert>& added() const { return alerts_; }
+
     // Returns the alerts, in the order of their Impact. For each kind that has lacked room, one alert stands for the rest.
+    // Its `since` is that of the newest one that merge() has left out.
     [[nodiscard]] std::vector<Alert> take();
 
 private:
     std::map<AlertKind, std::size_t> counts_;
+    std::map<AlertKind, WallTime> newest_left_out_;
     std::vector<Alert> alerts_;
 };
 

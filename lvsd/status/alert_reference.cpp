@@ -110,9 +110,10 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::server_list,
                  "A provider does not answer or has bad data, so lvsd keeps its last lists. Or a list has a server "
                  "outside the `networks` that the file allows. Or a provider gives the directors different lists."},
-    AlertMeaning{AlertKind::no_answers,
-                 "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
-                 "firewall, servers that hang, and `max_connections`."},
+    AlertMeaning{
+        AlertKind::no_answers,
+        "A service has servers, but its clients get no response. Usual causes are the servers' route back, a "
+        "firewall, servers that hang, a port or an IP family that is down on all servers, and `max_connections`."},
     AlertMeaning{AlertKind::source_port_exhausted,
                  "In the last hour, clients were refused because full NAT had no source port left for a server."},
     AlertMeaning{AlertKind::source_blocked,
@@ -139,7 +140,8 @@ constexpr std::array kAlertMeanings{
     AlertMeaning{AlertKind::sentinel,
                  "A Sentinel of a redis check names no primary, so the other Sentinels may lose their majority."},
     AlertMeaning{AlertKind::no_master,
-                 "A virtual router is held, hears no master, and knows no other director that can become one."},
+                 "A virtual router is held, hears no master, and knows no other director that can become one. With "
+                 "`announce`: this director has left, and knows no other one that announces."},
     AlertMeaning{
         AlertKind::gateway,
         "No gateway of a virtual router's network answers this director, so it cannot serve the clients behind one."},

@@ -57,6 +57,7 @@ public:
                 check_router(router, instance);
         add_alerts_of_services();
         add_problems_up_to(kLastCause);
+        check_failing_services();
         return take();
     }
 
@@ -74,6 +75,25 @@ private:
                 with_advice.command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
                 merge(with_advice);
             }
+    }
+
+    // A service whose clients fail always has an urgent alert, its own or one about the director.
+    void check_failing_services() {
+        for (const auto& service : snapshot_.services) {
+            if (service.state != ServiceState::failing) continue;
+
+            const auto explains_it = [&service](const Alert& alert) {
+                return impact_of(alert) <= Impact::clients && (alert.service.empty() || alert.service == service.name);
+            };
+            if (std::ranges::any_of(service.alerts, explains_it) || std::ranges::any_of(added(), explains_it)) continue;
+
+            merge({.summary = fmt::format("some or all clients of {} fail", service.name),
+                   .detail = service.reason,
+                   .command = "lvsctl status " + service.name,
+                   .kind = AlertKind::no_answers,
+                   .since = service.since,
+                   .service = service.name});
+        }
     }
 
     // Returns null if there is none. Directors that rank each other move the addresses by themselves.
@@ -115,9 +135,7 @@ private:
         const auto members = cluster.members();
         for (const auto& peer : peers)
             check_peer(peer);
-        if (cluster.membership == Membership::left)
-            add(AlertKind::left, {}, "this director announces nothing", "an operator ran lvsctl leave",
-                "lvsctl return");
+        if (cluster.membership == Membership::left) check_absence(cluster);
 
         if (!cluster.channel || !peers.empty()) return;
         constexpr std::string_view kNobody = "no other director is reachable, so nobody would take over";
@@ -143,6 +161,15 @@ private:
         add(AlertKind::alone, {}, kNobody, "no message on the cluster link",
             fmt::format("{}  # on the other director; both firewalls must accept the UDP port of [cluster]",
                         host_.start));
+    }
+
+    void check_absence(const Cluster& cluster) {
+        add(AlertKind::left, {}, "this director announces nothing", "an operator ran lvsctl leave", "lvsctl return");
+
+        const auto serves = [](const Peer& peer) { return peer.state == PeerState::present && peer.has_clients(); };
+        if (cluster.channel && std::ranges::none_of(cluster.directors, serves))
+            add(AlertKind::no_master, {}, "no director announces the addresses",
+                "every director has left, is not ready, or is silent", "lvsctl return");
     }
 
     void check_history() {

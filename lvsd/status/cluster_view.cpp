@@ -39,7 +39,7 @@ bool has_clients(const Snapshot& own) {
 }
 
 // A director sends no report without the cluster's key, or while the replication link is down. But the cluster link has
-// its first alert of a kind that this director lacks.
+// its first alert.
 DirectorReport summary_from(const Peer& peer) {
     DirectorReport summary{
         .director = peer.name, .taken = peer.last_seen, .has_clients = peer.has_clients(), .alerts = {}, .totals = {}};
@@ -117,7 +117,12 @@ std::vector<DirectorReport> ClusterView::director_reports(const Snapshot& own) c
         if (member.name.empty()) continue;
 
         const auto& said = member.report;
-        reports.push_back({member.name, said.taken, member.is_old, said.has_clients, said.alerts, said.totals});
+        reports.push_back({.director = member.name,
+                           .taken = said.taken,
+                           .is_old = member.is_old,
+                           .has_clients = said.has_clients,
+                           .alerts = said.alerts,
+                           .totals = said.totals});
     }
 
     std::ranges::sort(reports, {}, &DirectorReport::director);

@@ -12,9 +12,11 @@ namespace lvs::status {
 namespace {
 
 // The details of one fault of a service differ between directors, such as the time of a check. The first ones are shown.
+// A director without a report tells no details at all.
 bool is_same_alert(const Alert& one, const Alert& other) {
-    if (one.service.empty() && one.detail != other.detail) return false;
-    return one.kind == other.kind && one.service == other.service && one.summary == other.summary;
+    const bool do_details_count = one.service.empty() && !other.detail.empty();
+    if (do_details_count && one.detail != other.detail) return false;
+    return one.kind == other.kind && one.summary == other.summary;
 }
 
 void add_alerts_of(std::vector<Alert>& alerts, const DirectorReport& report) {
@@ -31,22 +33,30 @@ void add_alerts_of(std::vector<Alert>& alerts, const DirectorReport& report) {
 // A dead host or network takes the servers of several services at once. Their checks only need different times to see it.
 bool began_together(const Alert& one, const Alert& other) {
     constexpr Duration kSlowestCheck = std::chrono::seconds(30);
-    const bool are_comparable =
-        one.kind == AlertKind::service_down && other.kind == one.kind && one.since != WallTime{};
+    const bool are_comparable = one.kind == other.kind && !one.service.empty() && one.since != WallTime{};
     return are_comparable && std::chrono::abs(one.since - other.since) <= kSlowestCheck;
+}
+
+// A service can lack its servers for days. That must not hide the loss of the backup.
+bool explains_lack_of_standby(const Alert& cause) {
+    const bool is_outage_of_service = cause.affects_clients && impact_of(cause) == Impact::clients;
+    return impact_of(cause) <= Impact::standby && !is_outage_of_service;
+}
+
+bool explains_on_same_director(const Alert& cause, const Alert& alert) {
+    if (began_together(cause, alert)) return true;
+    if (impact_of(cause) == Impact::resource) return impact_of(alert) == Impact::director;
+
+    const bool is_about_clients = impact_of(alert) <= Impact::clients || alert.kind == AlertKind::server_down;
+    return impact_of(cause) == Impact::director && is_about_clients;
 }
 
 // `cause` comes before `alert` in the list.
 bool explains(const Alert& cause, const Alert& alert) {
     if (!cause.is_urgent) return false;
     if (!cause.service.empty() && cause.service == alert.service) return true;
-    if (impact_of(alert) == Impact::standby) return impact_of(cause) <= Impact::standby;
-    if (!std::ranges::includes(cause.directors, alert.directors)) return false;
-
-    if (began_together(cause, alert)) return true;
-    if (impact_of(cause) == Impact::resource) return impact_of(alert) == Impact::director;
-    const bool is_about_clients = impact_of(alert) <= Impact::clients || alert.kind == AlertKind::server_down;
-    return impact_of(cause) == Impact::director && is_about_clients;
+    if (impact_of(alert) == Impact::standby) return explains_lack_of_standby(cause);
+    return std::ranges::includes(cause.directors, alert.directors) && explains_on_same_director(cause, alert);
 }
 
 // The fault of a backup harms nobody while a master serves. `masters` are the directors that have any clients.
@@ -74,7 +84,10 @@ std::vector<Alert> grouped_by_outage(std::vector<Alert> alerts) {
         const auto is_its_outage = [&alert](const auto& outage) { return belongs_to(outage, alert); };
         const auto outage = std::ranges::find_if(outages, is_its_outage);
         alert.is_secondary = outage != outages.end();
-        (alert.is_secondary ? *outage : outages.emplace_back()).push_back(std::move(alert));
+        if (alert.is_secondary)
+            outage->push_back(std::move(alert));
+        else
+            outages.push_back({std::move(alert)});
     }
     return outages | std::views::join | std::ranges::to<std::vector>();
 }
@@ -105,7 +118,7 @@ std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, const
     for (const auto& report : reports)
         if (!report.is_old) reporting.push_back(report.director);
     for (auto& alert : alerts)
-        if (alert.directors == reporting) alert.directors.clear();
+        if (std::ranges::includes(alert.directors, reporting)) alert.directors.clear();
     return alerts;
 }
 

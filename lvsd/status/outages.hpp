@@ -14,7 +14,7 @@ namespace lvs::status {
 //
 // The alerts that affect clients come first, and then the order is that of their Impact. An alert is secondary to the
 // first urgent one that concerns the same service, or that can have caused it on the same directors. Services that lose
-// their servers within 30 s are one outage. That nobody would take over is secondary to any outage.
+// their servers within 30 s are one outage. That nobody would take over is secondary to any fault of a director.
 //
 // `reports` are sorted by director, and old ones do not count. `summaries` stand for the directors that send no report.
 // `services` are those of the whole cluster.

@@ -38,6 +38,18 @@ std::string first_unusable(const Service& service, const HttpRoute* route) {
     return taken_out;
 }
 
+// Returns when the last server has gone out of use. `route`: only among its servers; null: among all. Zero: not known.
+WallTime unserved_since(const Service& service, const HttpRoute* route) {
+    if (service.state >= ServiceState::sorry) return service.since;
+
+    WallTime last{};
+    for (const auto& server : service.servers) {
+        const bool is_its_server = route == nullptr || std::ranges::contains(route->servers, server.address);
+        if (is_its_server && server.state != ServerState::up) last = std::max(last, server.since);
+    }
+    return last;
+}
+
 class ServiceSearch : private AlertList {
 public:
     explicit ServiceSearch(WallTime now) : now_(now) {}
@@ -201,7 +213,7 @@ private:
         note_failure(route == nullptr ? why : fmt::format("route {} has no server", route->name));
         if (!count(AlertKind::service_down)) return;
 
-        add(AlertKind::service_down, service.state >= ServiceState::sorry ? service.since : WallTime{},
+        add(AlertKind::service_down, unserved_since(service, route),
             fmt::format("service {} has no server for {} clients{}", service.name, route == nullptr ? "its" : "the",
                         route == nullptr ? "" : " of " + route->name),
             why + first_unusable(service, route), "lvsctl status " + service.name);

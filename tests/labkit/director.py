@@ -156,6 +156,10 @@ class Director:
         cluster = self.status().get("cluster", {})
         return next((each["alerts"] for each in cluster.get("reports", []) if each["director"] == cluster["name"]), [])
 
+    def alerts(self) -> list[str]:
+        assert self.status(), "lvsd does not answer"
+        return [f"{each['kind']}: {each['summary']}" for each in self.own_alerts()]
+
     def evidence(self, kind: str) -> str:
         """The evidence of this director's alerts of that kind."""
         return "\n".join(each["detail"] for each in self.own_alerts() if each["kind"] == kind)
@@ -218,10 +222,6 @@ class Member(Director):
 
     def connected(self) -> list[str]:
         return [each["name"] for each in self.json("cluster")["members"] if each["connected"]]
-
-    def alerts(self) -> list[str]:
-        assert self.status(), "lvsd does not answer"
-        return [f"{each['kind']}: {each['summary']}" for each in self.own_alerts()]
 
 
 def make_members(nodes, config: str) -> list[Member]:

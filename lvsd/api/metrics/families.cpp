@@ -24,11 +24,13 @@ void add_limit(Samples& out, const DaemonRow& row, std::uint64_t status::LimitSt
 
 // An outage of several services must not be routed or silenced as that of the first one.
 std::string service_of(std::span<const status::Alert> outage) {
-    const auto& first = outage.front().service;
+    const auto& first = outage.front();
+    const bool stands_for_services = first.more != 0 && first.kind == status::AlertKind::service_down;
     const auto is_about_another = [&first](const status::Alert& alert) {
-        return alert.is_urgent && !alert.service.empty() && alert.service != first;
+        return alert.is_urgent && !alert.service.empty() && alert.service != first.service;
     };
-    return !first.empty() && std::ranges::any_of(outage, is_about_another) ? "*" : first;
+    const bool has_several = !first.service.empty() && std::ranges::any_of(outage, is_about_another);
+    return stands_for_services || has_several ? "*" : first.service;
 }
 
 void add_outages(Samples& out, const DaemonRow& row) {

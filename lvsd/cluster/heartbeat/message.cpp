@@ -41,7 +41,7 @@ LVS_PROTO_FIELDS(heartbeat::SpotCheck, asks, samples, answers, missing);
 LVS_PROTO_FIELDS(heartbeat::Announcing, membership, addresses, tables, is_announcing);
 LVS_PROTO_FIELDS(heartbeat::Report, id, name, version, config, config_age, servers_up, servers_total, routers, masters,
                  not_ready_reason, alert, config_time, conn_sync, unicast, roles, connections, announcing, spot_check,
-                 claims, claimed, alert_kinds, alert_kind);
+                 claims, claimed, alert_kind);
 LVS_PROTO_FIELDS(heartbeat::Branch, number, digits);
 LVS_PROTO_FIELDS(heartbeat::SettingName, object, key);
 LVS_PROTO_FIELDS(heartbeat::Sums::Sum, count, hash);

@@ -311,6 +311,17 @@ def test_leave_and_join(cluster):
     wait_for(lambda: "announce of web differs" in d1.screen(), 10, "d1 warns of the configuration")
 
 
+def test_an_outage_begins_when_the_last_director_that_announces_stops(cluster):
+    d1, d2 = member(cluster, "d1"), member(cluster, "d2")
+    wait_for(lambda: level(d1) == "announced" and f"d2 announces {VIP}" in d1.screen(), 30, "both announce")
+    assert lvsctl(d1, "leave").returncode == 0
+    assert d1.alerts() == ["left: this director announces nothing"]
+
+    d2.die()
+    wait_for(lambda: "no-master: no director announces the addresses" in d1.alerts(), 30, "d1 raises the alarm")
+    assert d1.status()["services"][0]["state"] == "failing"
+
+
 def test_traffic_that_stays_does_not_hold_a_director(cluster):
     d1 = member(cluster, "d1", 'leave_timeout = "4s"\n')
     wait_for(lambda: level(d1) == "announced", 30, "d1 announces")

@@ -54,9 +54,29 @@ def test_pairs_whose_routers_have_one_name_are_told_apart(tmp_path):
 
 
 def test_an_outage_is_one_alert_whatever_follows_from_it(tmp_path):
-    outage = series("lvsd_outage", 1, 1, kind="route-failing", service="shop", harm="now")
-    consequences = masters(0, 0) + errors(1000) + series("lvsd_alert", 1, 1, kind="server-down", urgent="no")
-    assert_firing(tmp_path, outage + consequences + series("up", 1, 0), ("LvsdOutage", "east"))
+    of_service = series("lvsd_outage", 1, 1, kind="route-failing", service="shop", harm="now")
+    assert_firing(tmp_path, of_service + errors(1000), ("LvsdOutage", "east"))
+
+    of_directors = series("lvsd_outage", 1, 1, kind="router-fault", harm="now")
+    consequences = masters(0, 0) + series("lvsd_alert", 1, 1, kind="server-down", urgent="no") + series("up", 1, 0)
+    assert_firing(tmp_path, of_directors + consequences, ("LvsdOutage", "east"))
+
+
+def test_a_lasting_outage_of_one_service_hides_no_later_fault(tmp_path):
+    outage = series("lvsd_outage", 1, 1, kind="service-down", service="old", harm="now")
+    later_faults = {
+        "LvsdAtRisk": series("lvsd_outage", 1, kind="no-standby", harm="later"),
+        "LvsdNotOneMaster": masters(1, 1),
+        "LvsdWarning": series("lvsd_alert", 1, 1, kind="certificate", urgent="no"),
+    }
+    for name, fault in later_faults.items():
+        assert_firing(tmp_path, outage + fault, ("LvsdOutage", "east"), (name, "east"))
+
+
+def test_a_director_that_is_cut_off_pages_once(tmp_path):
+    on_first = series("lvsd_outage", 1, kind="no-standby", harm="later")
+    on_second = series("lvsd_outage", None, 1, kind="service-down", service="shop", harm="now")
+    assert_firing(tmp_path, on_first + on_second + masters(1, 1), ("LvsdOutage", "east"))
 
 
 def test_a_director_that_knows_only_the_kind_adds_no_alert(tmp_path):
@@ -77,11 +97,11 @@ def test_an_outage_names_its_service_and_its_kind(tmp_path):
     run_promtool(tmp_path, outage, alert_rule_test=[{"eval_time": "5m", **expected}])
 
 
-def test_a_risk_pages_only_while_no_client_fails(tmp_path):
+def test_a_risk_pages_only_while_the_directors_serve(tmp_path):
     risk = series("lvsd_outage", 1, kind="no-standby", harm="later")
     assert_firing(tmp_path, risk + masters(1, 0), ("LvsdAtRisk", "east"))
     assert_firing(tmp_path, risk + masters(1, 1), ("LvsdNotOneMaster", "east"))
-    outage = series("lvsd_outage", None, 1, kind="service-down", service="shop", harm="now")
+    outage = series("lvsd_outage", None, 1, kind="router-fault", harm="now")
     assert_firing(tmp_path, risk + outage, ("LvsdOutage", "east"))
 
 

@@ -162,7 +162,7 @@ TEST_F(ClusterStatus, TheStatusChangesNothingOnWhichDirectorsAct) {
     expected.servers_up = 3;
     status::Snapshot snapshot;
     snapshot.daemon.totals.servers_up = 3;
-    fill_report(report, snapshot, {});
+    fill_report(report, snapshot);
     EXPECT_TRUE(report == expected);
 }
 

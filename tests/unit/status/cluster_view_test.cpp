@@ -146,6 +146,74 @@ TEST(ClusterView, ServicesThatLoseTheirServersTogetherAreOneOutage) {
     EXPECT_THAT(pair.alerts(1), ElementsAre("web d1", "also api d1", "also server-down d1", "mail d1"));
 }
 
+enum class Loss : std::uint8_t { all_servers, servers_of_a_route, one_port };
+
+// Adds a service whose clients have failed since that time.
+void add_broken_service(Snapshot& own, Loss loss, WallTime since) {
+    const auto name = "service" + std::to_string(own.services.size());
+    auto& service = own.services.push_back({});
+    service.name = name;
+    service.is_active = true;
+    service.state = loss == Loss::all_servers ? ServiceState::down : ServiceState::up;
+    service.since = loss == Loss::servers_of_a_route ? WallTime(1s) : since;
+
+    if (loss == Loss::one_port) mark_as_failing(service, "port 143 is down on all servers");
+    if (loss == Loss::servers_of_a_route) {
+        service.servers.resize(2);
+        service.servers[0].state = ServerState::up;
+        service.servers[0].effective_weight = 1;
+        service.servers[1].address = kServer;
+        service.servers[1].state = ServerState::down;
+        service.servers[1].since = since;
+        service.routes.emplace_back().servers = {kServer};
+    }
+    sum_up(service, since);
+}
+
+TEST(ClusterView, EachEventIsOneOutageHoweverManyServicesItBreaks) {
+    const auto begins_outage = [](const Alert& alert) { return alert.affects_clients && !alert.is_secondary; };
+    for (const auto loss : {Loss::all_servers, Loss::servers_of_a_route, Loss::one_port})
+        for (std::size_t services = 1; services <= kMaxAlertsPerKind + 2; ++services) {
+            SCOPED_TRACE(testing::Message() << services << " services, loss " << int{std::to_underlying(loss)});
+            Directors pair(2);
+            const auto count_outages = [&] {
+                sum_up(pair.own(0));
+                pair.exchange();
+                return std::ranges::count_if(pair.view(1).daemon.alerts, begins_outage);
+            };
+
+            for (std::size_t each = 0; each < services; ++each)
+                add_broken_service(pair.own(0), loss, WallTime(100s + each * 1s));
+            EXPECT_EQ(count_outages(), 1);
+
+            add_broken_service(pair.own(0), loss, WallTime(1h));
+            EXPECT_EQ(count_outages(), 2);
+        }
+}
+
+TEST(ClusterView, AServiceWithoutServersDoesNotHideThatNobodyWouldTakeOver) {
+    Directors pair(2);
+    pair.raise(0, AlertKind::service_down, "web");
+    pair.raise(0, AlertKind::no_standby);
+    pair.kill(1);
+    EXPECT_THAT(pair.alerts(0), ElementsAre("service-down", "no-standby"));
+}
+
+TEST(ClusterView, ClientsFailOnceTheLastDirectorThatAnnouncesIsGone) {
+    Directors pair(2);
+    pair.web(0).served_by.clear();
+    pair.own(0).cluster.channel = true;
+    pair.own(0).cluster.membership = Membership::left;
+    pair.own(0).cluster.directors[0].is_announcing = true;
+    sum_up(pair.own(0));
+    EXPECT_FALSE(pair.view(0).daemon.alerts.at(0).affects_clients);
+
+    pair.kill(1);
+    sum_up(pair.own(0));
+    EXPECT_TRUE(pair.view(0).daemon.alerts.at(0).affects_clients);
+    EXPECT_EQ(pair.view(0).services[0].state, ServiceState::failing);
+}
+
 TEST(ClusterView, AServiceFailsWhileNoDirectorCanBeMaster) {
     Directors pair(2);
     pair.web(0).served_by.clear();
@@ -211,6 +279,18 @@ TEST(ClusterView, AMasterWithoutAReportStillTellsOfItsOutage) {
     pair.raise(1, AlertKind::replication);
 
     EXPECT_THAT(pair.alerts(1), ElementsAre("route-failing d1", "replication"));
+    EXPECT_TRUE(pair.view(1).daemon.alerts[0].affects_clients);
+}
+
+TEST(ClusterView, AMasterWithoutAReportSharesAnOutageThatBothSee) {
+    Directors pair(2);
+    auto& master = pair.own(1).cluster.directors[0];
+    master.masters = 1;
+    master.alert = "service-down";
+    master.alert_kind = AlertKind::service_down;
+    pair.raise(1, AlertKind::service_down, "web");
+
+    EXPECT_THAT(pair.alerts(1), ElementsAre("service-down"));
     EXPECT_TRUE(pair.view(1).daemon.alerts[0].affects_clients);
 }
 

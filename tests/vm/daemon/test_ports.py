@@ -198,6 +198,7 @@ def test_a_dead_port_stops_only_itself(make_site, keys, forward):
     site.stop_imap("s3")
     site.wait_for_service("failing")
     assert "port 143 is down on all servers" in site.service()["reason"]
+    assert "port 143 is down on all servers" in site.master.evidence("no-answers")
     assert all(site.ask(client, TCP, 5060) for client in CLIENTS)
 
 

@@ -132,7 +132,7 @@ void PeerChannel::set_own_state(OwnState own) {
 
 void PeerChannel::show(const status::Snapshot& snapshot, std::int64_t wall_offset_ns) {
     if (!driver_.is_running()) return;
-    fill_report(report_, snapshot, driver_.channel().members());
+    fill_report(report_, snapshot);
     report_.config_time = config_since_.time_since_epoch() + Duration(wall_offset_ns);
     send_report();
 }

@@ -124,7 +124,6 @@ TEST(PeerMessage, TheLargestReportFits) {
     report.conn_sync = {true, 1, 1, UINT32_MAX};
     report.unicast = IpAddress::parse("2001:db8::1");
     report.connections = UINT64_MAX;
-    report.alert_kinds = UINT64_MAX;
     report.alert_kind = UINT8_MAX;
     report.announcing = {Membership::left, std::string(500, 'a'), 1};
     report.spot_check = SpotCheck{1, std::vector<std::uint32_t>(500), 1, UINT16_MAX};
