@@ -32,8 +32,8 @@ groups:
             {{ . | first | label "kind" }}{{ end }}
           description: "Run lvsctl doctor on any director. Its first line names the cause."
 
-      # It waits longer, because the same fault may yet turn out to be an outage. Only an outage of the directors silences
-      # this rule and the following ones, because a service can lack its servers for days.
+      # It waits longer, because the same fault may yet turn out to be an outage. The outage of a service does not
+      # silence it, because a service can lack its servers for days.
       - alert: LvsdAtRisk
         expr: >-
           group by (job, cluster) (lvsd_outage{harm="later"})
