@@ -281,9 +281,14 @@ void fill_report(heartbeat::Report& report, const status::Snapshot& snapshot) {
     report.announcing.tables = tables_of(snapshot);
     report.connections = snapshot.daemon.totals.ipvs_connections();
 
-    const auto& alerts = snapshot.daemon.alerts;
-    report.alert = alerts.empty() ? "" : alerts.front().summary;
-    report.alert_kind = alerts.empty() ? std::nullopt : std::optional(std::to_underlying(alerts.front().kind));
+    // The report has room for one alert. The others see a difference between the directors from their own side.
+    const auto is_news = [](const status::Alert& alert) {
+        return alert.kind != status::AlertKind::cluster && alert.kind != status::AlertKind::clock;
+    };
+    const auto alert = std::ranges::find_if(snapshot.daemon.alerts, is_news);
+    const bool has_news = alert != snapshot.daemon.alerts.end();
+    report.alert = has_news ? alert->summary : "";
+    report.alert_kind = has_news ? std::optional(std::to_underlying(alert->kind)) : std::nullopt;
 }
 
 std::vector<IpAddress> advert_senders(const OwnState& own) {

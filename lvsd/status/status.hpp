@@ -339,7 +339,7 @@ struct Peer {  // another director; all but `member` is its report on the cluste
     Duration config_newer{};                   // how much later its files were changed than ours; negative: earlier
     std::string difference;                    // "weight of www differs"; empty: none, or not found yet
     std::vector<std::string> contested;        // names of our routers of which both are master
-    std::string alert;                         // the summary of its first alert; empty: none
+    std::string alert;                         // as in its heartbeat::Report; empty: none
     AlertKind alert_kind = AlertKind::peer;    // not in the JSON
     Duration clock_ahead{};                    // how far its clock is ahead of ours, in whole seconds; negative: behind
     std::optional<std::uint64_t> connections;  // its active ones; absent: it does not synchronise them

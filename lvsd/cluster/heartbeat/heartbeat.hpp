@@ -153,7 +153,7 @@ struct Report {            // the state that a director sends to the others
     std::uint32_t servers_up = 0, servers_total = 0;
     std::uint32_t routers = 0, masters = 0;  // its virtual routers, and how many of them are master
     std::string not_ready_reason;            // why it could not take over; empty: it is ready
-    std::string alert{};                     // the summary of its first alert; empty: none
+    std::string alert{};                     // the summary of its first alert but `cluster` and `clock`; empty: none
     Duration config_time{};                  // when its files were changed, since 1970 by its own clock; 0: not known
     SyncState conn_sync{};
     std::optional<IpAddress> unicast{};  // the unicast address of its sync daemons; absent: only multicast
