@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/director/reload/reloader.hpp"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 #include <algorithm>
 #include <functional>
 
@@ -252,14 +252,16 @@ bool Reloader::begin_planning(Time now, Reload& reload) {
     return true;
 }
 
+// One --force lifts several objections, so the operator must see them all.
 std::string Reloader::objection_to(Time now, const Reload& reload) const {
-    auto why = rollouts_.lost_update(now, reload);
-    if (why.empty()) why = rollouts_.objection_to_witness(reload);
-    if (why.empty() && reload.plan.needs_force() && !reload.command.force)
-        why = fmt::format("{}; to do it anyway: lvsctl {} --force, with the same arguments", reload.plan.guard,
-                          reload.verb());
-    if (why.empty() && reload.part.revision != 0) why = rollouts_.objection_to(reload);
-    return why;
+    std::vector objections{rollouts_.lost_update(now, reload), rollouts_.objection_to_witness(reload)};
+    if (reload.plan.needs_force() && !reload.command.force)
+        objections.push_back(fmt::format("{}; to do it anyway: lvsctl {} --force, with the same arguments",
+                                         reload.plan.guard, reload.verb()));
+    if (reload.part.revision != 0) objections.append_range(rollouts_.objections_to(reload));
+
+    std::erase(objections, "");
+    return fmt::format("{}", fmt::join(objections, ". Also, "));
 }
 
 // Returns true if the request has ended.

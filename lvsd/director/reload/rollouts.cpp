@@ -34,6 +34,29 @@ bool is_same_witness(const std::optional<model::Witness>& one, const std::option
     return one->prefix == other->prefix && std::ranges::find_first_of(one->etcd, other->etcd) != one->etcd.end();
 }
 
+// A full disk must not stop the way back.
+std::string objection_to_disk(const Reload& reload) {
+    const auto& error = reload.candidate->disk.error;
+    const bool may_lapse = reload.command.rollout.confirm_within != Duration{};
+    const bool may_write_later = reload.command.force || reload.purpose == Reload::Purpose::rollback ||
+                                 (may_lapse && reload.role == Reload::Role::participant);
+    if (error.empty() || may_write_later) return {};
+
+    return "cannot " + error + "; with --force lvsd writes the files later, and `lvsctl reload` writes no file";
+}
+
+std::string objection_to_edits(const Reload& reload) {
+    const auto& edited = reload.candidate->disk.edited;
+    if (edited.empty() || reload.command.force) return {};
+
+    const bool is_here = reload.role == Reload::Role::coordinator;
+    return fmt::format(
+        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl {} --force", fmt::join(edited, ", "),
+        is_here ? "has changes that are not in force, and the apply would replace it"
+                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]",
+        reload.verb());
+}
+
 }  // namespace
 
 void Rollouts::reply(const Reload& reload, dbus::Answer answer) {
@@ -274,46 +297,36 @@ std::string Rollouts::objection_to_witness(const Reload& reload) const {
            reload.verb() + " --partial --force";
 }
 
-std::string Rollouts::objection_to(const Reload& reload) const {
-    const auto& disk = reload.candidate->disk;
+std::vector<std::string> Rollouts::objections_to(const Reload& reload) const {
+    return {objection_to_disk(reload), objection_to_cluster(reload), objection_to_self_check(reload),
+            objection_to_edits(reload)};
+}
+
+std::string Rollouts::objection_to_cluster(const Reload& reload) const {
     const auto& next = reload.next(config_).cluster;
-    const auto& name = next.name;
-    const bool may_lapse = reload.command.rollout.confirm_within != Duration{};
+    if (reload.role == Reload::Role::participant && !next.name.empty() && next.name != cluster_.replica().name())
+        return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line",
+                           next.name);
 
-    // A full disk must not stop the way back.
-    const bool may_write_later = reload.command.force || reload.purpose == Reload::Purpose::rollback ||
-                                 (may_lapse && reload.role == Reload::Role::participant);
-    if (!disk.error.empty() && !may_write_later)
-        return "cannot " + disk.error +
-               "; with --force lvsd writes the files later, and `lvsctl reload` writes no file";
-
-    if (reload.role == Reload::Role::participant && !name.empty() && name != cluster_.replica().name())
-        return fmt::format("`name` of [cluster] is \"{}\", but all directors get this file; remove that line", name);
-
-    const bool has_others = reload.command.rollout.scope != Scope::local;
-    if (has_others && !next.channel)
+    if (reload.command.rollout.scope == Scope::local) return {};
+    if (!next.channel)
         return "`channel = false` ends the link that this apply needs; run lvsctl apply --local on each director";
-    if (has_others && reload.candidate->files.key.value_or("") != config_.files().key.value_or(""))
-        return fmt::format(
-            "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
-            "put the new key on all directors and run `lvsctl reload` on each",
-            key_place(next),
-            next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
 
-    if (reload.command.force) return {};
-    if (has_others && !reload.self_check_error.empty())
-        return fmt::format(
-            "{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force, with the same arguments",
-            cluster_.replica().name(), reload.self_check_error, reload.verb());
-
-    if (disk.edited.empty()) return {};
-    const bool is_here = reload.role == Reload::Role::coordinator;
+    if (reload.candidate->files.key.value_or("") == config_.files().key.value_or("")) return {};
     return fmt::format(
-        "{} {}. To replace it anyway, with a copy in the state directory: lvsctl {} --force",
-        fmt::join(disk.edited, ", "),
-        is_here ? "has changes that are not in force, and the apply would replace it"
-                : "was edited by hand there, and the apply would replace it; put what differs into [director.NAME]",
-        reload.verb());
+        "{} does not have the cluster's key, and an apply cannot change the key; copy the key there from {}, or "
+        "put the new key on all directors and run `lvsctl reload` on each",
+        key_place(next),
+        next.key_file == config_.files().cluster.key_file ? "another member" : key_place(config_.files().cluster));
+}
+
+std::string Rollouts::objection_to_self_check(const Reload& reload) const {
+    const bool has_others = reload.command.rollout.scope != Scope::local;
+    if (reload.command.force || !has_others || reload.self_check_error.empty()) return {};
+
+    return fmt::format(
+        "{} could not balance traffic afterwards: {}; to do it anyway: lvsctl {} --force, with the same arguments",
+        cluster_.replica().name(), reload.self_check_error, reload.verb());
 }
 
 std::vector<std::string> Rollouts::notes_on(const Reload& reload) const {

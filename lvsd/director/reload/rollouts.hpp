@@ -67,8 +67,8 @@ public:
     // Returns true if the reload must end, because its rollout has finished, expired or lost its coordinator.
     [[nodiscard]] bool has_left(Time now, Reload& reload) const;
 
-    // Returns why this director refuses the files of a rollout, although they are valid; empty if it does not.
-    [[nodiscard]] std::string objection_to(const Reload& reload) const;
+    // Returns why this director refuses the files of a rollout, although they are valid. A text is empty if its check passes.
+    [[nodiscard]] std::vector<std::string> objections_to(const Reload& reload) const;
 
     // Votes for the rollout, and sets the stage `accepted`. It does nothing until the history is stored. Returns true
     // only if it has refused instead, which ends the reload.
@@ -80,6 +80,9 @@ public:
 private:
     // Returns true if the reload changes the witness without --force, so that no member may be absent.
     [[nodiscard]] bool witness_needs_all(const Reload& reload) const;
+
+    [[nodiscard]] std::string objection_to_cluster(const Reload& reload) const;
+    [[nodiscard]] std::string objection_to_self_check(const Reload& reload) const;
 
     struct Coordinated {
         cluster::Rollout rollout;

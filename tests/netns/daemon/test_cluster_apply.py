@@ -52,6 +52,15 @@ def test_an_apply_and_a_rollback_show_a_secret_to_nobody(rig):
     assert [each.stat().st_mode & 0o777 for each in secrets] == [0o600, 0o600]
 
 
+def test_a_dry_run_names_both_objections_that_one_force_would_lift(rig):
+    first, second = rig.members()
+    second.config.write_text(config(top="# edited by hand"))
+    first.config.write_text("# nothing is left\n")
+
+    refusals = first.refusal("apply", "--dry-run")
+    assert re.search(r"d2 would refuse: .*to do it anyway.*Also, \S+lvsd.toml was edited by hand", refusals)
+
+
 def test_nothing_changes_unless_all_accept(rig):
     first, second = rig.members()
     second.config.write_text(config(top="# edited by hand"))
