@@ -12,6 +12,9 @@
 #
 # One outage is one critical alert. lvsd finds the faults itself, so the other rules are only for those that it cannot see.
 #
+# After a restart or a failover, lvsd needs some failed requests to see an outage again. `keep_firing_for` bridges that
+# time, and needs Prometheus 2.42.
+#
 # To check this file: promtool check rules lvsd.rules.yml
 groups:
   - name: lvsd
@@ -24,6 +27,7 @@ groups:
           group by (job, cluster, service) (lvsd_outage{harm="now", service!=""}
           or lvsd_outage{harm="now"} unless on (job, cluster, kind) lvsd_outage{harm="now", service!=""})
         for: 30s
+        keep_firing_for: 2m
         labels: { severity: critical }
         annotations:
           summary: >-
@@ -40,6 +44,7 @@ groups:
           unless on (job, cluster) lvsd_outage{harm="now", service=""}
           unless on (job, cluster) sum by (job, cluster, router, family) (lvsd_vrrp_master) != 1
         for: 1m
+        keep_firing_for: 2m
         labels: { severity: critical }
         annotations:
           summary: >-

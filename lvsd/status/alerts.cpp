@@ -65,16 +65,23 @@ private:
     void add_alerts_of_services() {
         const auto* better = peer_with_more_servers();
         for (const auto& service : snapshot_.services)
-            for (const auto& alert : service.alerts) {
-                if (better == nullptr || alert.kind != AlertKind::service_down) {
-                    merge(alert);
-                    continue;
-                }
-
-                auto with_advice = alert;
-                with_advice.command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
-                merge(with_advice);
+            for (auto alert : service.alerts) {
+                if (alert.kind == AlertKind::service_down && better != nullptr)
+                    alert.command += fmt::format("  # {} sees more servers: lvsctl switchover", better->name);
+                if (alert.kind == AlertKind::no_answers) explain_by_overload(alert);
+                merge(alert);
             }
+    }
+
+    // Packets allow only a guess at the cause. But lvsd knows it if the clients wait in its own queue.
+    void explain_by_overload(Alert& alert) const {
+        const auto overload = std::ranges::find_if(problems_, [&alert](const Problem& problem) {
+            return problem.cause == Cause::overloaded && problem.subject == alert.service;
+        });
+        if (overload == problems_.end()) return;
+
+        alert.detail = "they wait for a free place, because the service or its servers are at their limit";
+        alert.command = alert_of(*overload, snapshot_.cluster, host_).command;
     }
 
     // A service whose clients fail always has an urgent alert, its own or one about the director.
@@ -135,6 +142,7 @@ private:
         const auto members = cluster.members();
         for (const auto& peer : peers)
             check_peer(peer);
+        if (cluster.channel && !snapshot_.routers.empty()) check_unheard_members(cluster);
         if (cluster.membership == Membership::left) check_absence(cluster);
 
         if (!cluster.channel || !peers.empty()) return;
@@ -161,6 +169,20 @@ private:
         add(AlertKind::alone, {}, kNobody, "no message on the cluster link",
             fmt::format("{}  # on the other director; both firewalls must accept the UDP port of [cluster]",
                         host_.start));
+    }
+
+    // The cluster link does not know a member that was gone before this lvsd has started.
+    void check_unheard_members(const Cluster& cluster) {
+        for (const auto& peer : cluster.directors) {
+            const bool is_unreachable = peer.member && !peer.member->is_connected && !peer.member->reason.empty();
+            if (peer.state == PeerState::unknown && is_unreachable) add_gone(peer);
+        }
+    }
+
+    void add_gone(const Peer& peer) {
+        add(AlertKind::no_standby, peer.last_seen,
+            fmt::format("director {} is gone, so it would not take over", peer.name), "it is silent",
+            fmt::format("{}  # on {}", host_.status, peer.name));
     }
 
     void check_absence(const Cluster& cluster) {
@@ -237,9 +259,7 @@ private:
             return;
         }
         if (peer.state == PeerState::gone) {
-            add(AlertKind::no_standby, peer.last_seen,
-                fmt::format("director {} is gone, so it would not take over", peer.name), "it is silent",
-                fmt::format("{}  # on {}", host_.status, peer.name));
+            add_gone(peer);
             return;
         }
         if (peer.state == PeerState::stopped) {

@@ -122,4 +122,17 @@ std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports, const
     return alerts;
 }
 
+std::string service_of(std::span<const Alert> outage) {
+    const auto& first = outage.front();
+    if (first.service.empty()) {
+        const bool stands_for_services = first.more != 0 && impact_of(first) != Impact::director;
+        return stands_for_services ? "*" : "";
+    }
+
+    const auto is_about_another = [&first](const Alert& alert) {
+        return alert.is_urgent && !alert.service.empty() && alert.service != first.service;
+    };
+    return std::ranges::any_of(outage, is_about_another) ? "*" : first.service;
+}
+
 }  // namespace lvs::status

@@ -3,6 +3,8 @@
 // Joins the alerts of all directors into one list, in which an outage has one alert with the others below it. Pure.
 #pragma once
 
+#include <span>
+#include <string>
 #include <vector>
 
 #include "lvsd/status/status.hpp"
@@ -20,5 +22,10 @@ namespace lvs::status {
 // `services` are those of the whole cluster.
 [[nodiscard]] std::vector<Alert> join_alerts(const std::vector<DirectorReport>& reports,
                                              const std::vector<DirectorReport>& summaries, const Services& services);
+
+// Returns the name of the service that an outage concerns: "*" for several, and an empty one for a fault of the directors.
+// So nobody routes or silences an outage of several services as that of the first. `outage` is an alert of join_alerts()
+// with its secondary ones.
+[[nodiscard]] std::string service_of(std::span<const Alert> outage);
 
 }  // namespace lvs::status

@@ -19,12 +19,17 @@ std::string command_to_try(const Server& server) {
     return failed == server.checks.end() ? "lvsctl servers --down" : failed->command;
 }
 
+// `route`: null for the whole service.
+bool is_server_of(const HttpRoute* route, const Server& server) {
+    return route == nullptr || std::ranges::contains(route->servers, server.address);
+}
+
 // The first server that gets no clients, and why: "; web-1 10.0.0.11:80 is down: connection refused". A server that has
 // failed comes before one that an operator has taken out. `route`: only among its servers; null: among all.
 std::string first_unusable(const Service& service, const HttpRoute* route) {
     std::string taken_out;
     for (const auto& server : service.servers) {
-        if (server.is_sorry || (route != nullptr && std::ranges::count(route->servers, server.address) == 0)) continue;
+        if (server.is_sorry || !is_server_of(route, server)) continue;
         if (server.state == ServerState::down) return fmt::format("; {} is down: {}", server.title(), server.reason);
         for (const auto& each : server.pools)
             if (route != nullptr && each.pool == route->pool && !each.down.empty())
@@ -43,10 +48,8 @@ WallTime unserved_since(const Service& service, const HttpRoute* route) {
     if (service.state >= ServiceState::sorry) return service.since;
 
     WallTime last{};
-    for (const auto& server : service.servers) {
-        const bool is_its_server = route == nullptr || std::ranges::contains(route->servers, server.address);
-        if (is_its_server && server.state != ServerState::up) last = std::max(last, server.since);
-    }
+    for (const auto& server : service.servers)
+        if (is_server_of(route, server) && server.state != ServerState::up) last = std::max(last, server.since);
     return last;
 }
 

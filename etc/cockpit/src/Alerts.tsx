@@ -22,8 +22,12 @@ function outagesOf(alerts: status.Alert[]): Outage[] {
   return outages;
 }
 
-function summaryOf({ summary, directors }: status.Alert): string {
-  return directors.length ? `${summary} (on ${list(directors)})` : summary;
+// The summary of `no-standby` names the director that has the fault, which is not the one that has the alert.
+function summaryOf({ summary, directors, kind, urgent, affects_clients, service }: status.Alert): string {
+  if (!directors.length || kind === "no-standby") return summary;
+
+  const isOnlyARisk = urgent && !affects_clients && service;
+  return `${summary} (on ${list(directors)}${isOnlyARisk ? "; clients would notice it after a failover" : ""})`;
 }
 
 export function Alerts({ alerts }: { alerts: status.Alert[] }) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 #include "lvsd/api/io/view_publisher.hpp"
 
+#include <ranges>
+
 #include "lvsd/base/io/clock.hpp"
 #include "lvsd/base/io/cpu_time.hpp"
 #include "lvsd/director/io/wall_time.hpp"
@@ -29,7 +31,7 @@ void ViewPublisher::on_reader(const status::Selection& wanted) {
 
 void ViewPublisher::on_report(ReportArrived arrived) {
     status::adapt(arrived.report, status::WallTime(Duration(wall_clock_ns_of(arrived.made))));
-    const auto wanted = arrived.report.wanted;
+    const auto wanted = arrived.report.wanted | std::views::take(kMaxWanted) | std::ranges::to<std::vector>();
     view_.receive(arrived.member, std::move(arrived.report));
 
     if (!wanted.empty() && monotonic_now() >= rests_until_)

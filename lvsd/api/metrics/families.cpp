@@ -6,6 +6,7 @@
 #include <span>
 
 #include "lvsd/status/field_table.hpp"
+#include "lvsd/status/outages.hpp"
 
 namespace lvs::metrics {
 namespace {
@@ -22,25 +23,14 @@ void add_limit(Samples& out, const DaemonRow& row, std::uint64_t status::LimitSt
 
 // ---- lvsd as a whole
 
-// An outage of several services must not be routed or silenced as that of the first one.
-std::string service_of(std::span<const status::Alert> outage) {
-    const auto& first = outage.front();
-    const bool stands_for_services = first.more != 0 && first.kind == status::AlertKind::service_down;
-    const auto is_about_another = [&first](const status::Alert& alert) {
-        return alert.is_urgent && !alert.service.empty() && alert.service != first.service;
-    };
-    const bool has_several = !first.service.empty() && std::ranges::any_of(outage, is_about_another);
-    return stands_for_services || has_several ? "*" : first.service;
-}
-
 void add_outages(Samples& out, const DaemonRow& row) {
     const auto is_same_outage = [](const status::Alert&, const status::Alert& next) { return next.is_secondary; };
     std::set<std::string> outages;
     for (const auto outage : row.stats.cluster_alerts | std::views::chunk_by(is_same_outage)) {
         const auto& first = outage.front();
         if (first.is_urgent)
-            outages.insert(label("kind", to_string(first.kind)) + "," + label("service", service_of(outage)) + "," +
-                           label("harm", first.affects_clients ? "now" : "later"));
+            outages.insert(label("kind", to_string(first.kind)) + "," + label("service", status::service_of(outage)) +
+                           "," + label("harm", first.affects_clients ? "now" : "later"));
     }
 
     for (const auto& labels : outages)

@@ -41,6 +41,21 @@ void take_sample(Time now, Outliers::Part& part, const proxy::Counts& total) {
     }
 }
 
+// The checks have reported that outage already. On a quiet route its requests would look like a new one for a minute.
+void forget_time_without_servers(Outliers::Part& part, bool lacks_servers) {
+    if (part.lacks_servers && !lacks_servers) part.recent.clear();
+    part.lacks_servers = lacks_servers;
+}
+
+bool lacks_servers(const engine::ServiceStatus& service) {
+    return service.state >= engine::ServiceState::sorry;
+}
+
+bool lacks_servers(const engine::ServiceStatus& service, std::size_t pool) {
+    const auto serves = [&service](std::size_t server) { return service.servers[server].effective_weight != 0; };
+    return lacks_servers(service) || std::ranges::none_of(service.pool_servers[pool], serves);
+}
+
 // With late binding, a request without a status is one that the kernel has taken over.
 void judge_failure(Outliers::Part& part, bool binds_late) {
     constexpr std::uint64_t kEnough = 10;
@@ -170,6 +185,7 @@ struct Outliers::Step {
         if (hangs) part = &parts[key];
         if (part == nullptr) return false;
 
+        if (to != nullptr) forget_time_without_servers(*part, lacks_servers(status, to->pool));
         judge_failure(*part, status.late != engine::Late::no);
         part->hangs = hangs;
         part->is_failing = to != nullptr && (part->is_failing || hangs);
@@ -229,7 +245,10 @@ void Outliers::update(Time now, const engine::Engine& engine, const ProxyTotals&
         Step step{now, *status, total_of, services_[config.name], std::move(former[config.name]), out};
         const auto total_of_part = [&](std::uint64_t part) { return total_of(config.name, part); };
         if (!config.runs_on(model::Planes::http)) {
-            if (auto* whole = step.sample(proxy::kWholeService)) judge_failure(*whole, false);
+            if (auto* whole = step.sample(proxy::kWholeService)) {
+                forget_time_without_servers(*whole, lacks_servers(*status));
+                judge_failure(*whole, false);
+            }
 
             auto& silent = silent_[config.name];
             silent = std::move(former_silent[config.name]);

@@ -16,7 +16,7 @@
 //   - at least 10 and at least 40 % of its recent requests end with 5xx, or all of at least 5, or
 //   - at least 10 and at least 90 % end with 5xx or because their client gives up.
 // It goes on failing until these shares are below 20 % and 80 %. A route also fails if its servers have hung for half
-// its `timeout`.
+// its `timeout`. The requests of a time without servers do not count any more once a server is back.
 #pragma once
 
 #include <deque>
@@ -53,6 +53,7 @@ public:
         unsigned ejections = 0;
         Time last_ejected{};
         bool is_failing = false, hangs = false;  // not for a server
+        bool lacks_servers = false;              // likewise
     };
 
     // Reads the counters, and judges the routes and servers. Appends an event for each server that becomes an outlier,

@@ -288,8 +288,13 @@ std::string overrides_text(const Snapshot& snapshot, const View& view) {
     return any ? table.render(view.color, view.width) : "";
 }
 
+// The summary of `no-standby` names the director that has the fault, which is not the one that has the alert.
 std::string directors_text(const Alert& alert) {
-    return alert.directors.empty() ? "" : fmt::format(" (on {})", fmt::join(alert.directors, ", "));
+    if (alert.directors.empty() || alert.kind == status::AlertKind::no_standby) return "";
+
+    const bool is_only_a_risk = alert.is_urgent && !alert.affects_clients && !alert.service.empty();
+    return fmt::format(" (on {}{})", fmt::join(alert.directors, ", "),
+                       is_only_a_risk ? "; clients would notice it after a failover" : "");
 }
 
 }  // namespace

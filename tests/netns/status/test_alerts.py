@@ -62,6 +62,14 @@ def test_an_outage_is_one_alert_whatever_follows_from_it(tmp_path):
     assert_firing(tmp_path, of_directors + consequences, ("LvsdOutage", "east"))
 
 
+def test_an_outage_stays_one_alert_through_a_restart(tmp_path):
+    outage = series("lvsd_outage", "1x10 stale _ 1x10", kind="route-failing", service="shop", harm="now")
+    question = 'count(ALERTS{alertstate="firing"})'
+    times = [f"{seconds}s" for seconds in range(60, 600, 15)]
+    firing = [{"expr": question, "eval_time": time, "exp_samples": [{"labels": "{}", "value": 1}]} for time in times]
+    run_promtool(tmp_path, outage, promql_expr_test=firing)
+
+
 def test_a_lasting_outage_of_one_service_hides_no_later_fault(tmp_path):
     outage = series("lvsd_outage", 1, 1, kind="service-down", service="old", harm="now")
     later_faults = {

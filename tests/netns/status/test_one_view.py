@@ -66,6 +66,17 @@ def test_no_service_is_up_beside_a_drained_director_when_the_master_ends(site, e
     assert "has no master" in site.d2.lvsctl("doctor", check=False).stdout.splitlines()[0]
 
 
+def test_a_dead_backup_stays_urgent_through_a_restart_of_the_master(site):
+    site.d2.die()
+    site.d1.restart()
+
+    def first_line() -> str:
+        return site.d1.lvsctl("doctor", check=False).stdout.splitlines()[0]
+
+    expected = "Urgent: director d2 is gone, so it would not take over: it is silent"
+    wait_for(lambda: first_line() == expected, 30, "d1 misses its member", 0.2)
+
+
 def test_the_graph_goes_on_through_a_failover_and_the_dead_director_is_old(site):
     [before, *_] = wait_for(lambda: [each for each in trend_on(site.d2) if each["requests"]], 60, "a first point", 0.5)
     assert before["p50_us"] > 0

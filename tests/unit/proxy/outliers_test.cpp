@@ -81,6 +81,23 @@ TEST_F(RoutedSite, ARouteFailsWithMostOfItsRequestsAndDoesNotFlap) {
     }
 }
 
+TEST_F(RoutedSite, AQuietRouteIsWellAsSoonAsItsServerIsBack) {
+    configure("check = { kind = 'http', path = '/' }\nroutes = [{ name = 'r', servers = ['10.0.0.1:1'] }]");
+    auto& route = totals[proxy::stats_key("r")];
+
+    say("/", 1, false);
+    for (int request = 0; request < 15; ++request) {
+        ++route.responses[5];
+        route.duration.observe(1ms);
+        run(3s, {kGood, kGood, kGood}, 0);
+    }
+    EXPECT_TRUE(shown().routes.at(0).is_failing);
+
+    say("/", 1, true);
+    run(1s, {kGood, kGood, kGood}, 0);
+    EXPECT_FALSE(shown().routes.at(0).is_failing);
+}
+
 TEST_F(RoutedSite, WaitingRequestsAreAFailureAndOpenStreamsAreNot) {
     configure("routes = [{ name = 'r', servers = ['10.0.0.1:1'] }]");
     totals[proxy::kWholeService].active = 1;

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "lvsd/status/alerts.hpp"
+#include "lvsd/status/outages.hpp"
 
 namespace lvs::status {
 namespace {
@@ -335,6 +336,19 @@ TEST(ClusterView, ALargeSiteReportsTheServersThatAReaderWants) {
 
     EXPECT_TRUE(report_of(pair.own(0), {}).services.at("web").servers.empty());
     EXPECT_EQ(report_of(pair.own(0), {kAllServices}).services.at("web").servers.size(), 1U);
+}
+
+TEST(Outages, TheAlertsBeyondTheListConcernSeveralServicesUnlessTheDirectorFails) {
+    const auto service_of_rest = [](AlertKind kind) {
+        Alert rest;
+        rest.kind = kind;
+        rest.more = 1;
+        return service_of({&rest, 1});
+    };
+
+    EXPECT_EQ(service_of_rest(AlertKind::service_down), "*");
+    EXPECT_EQ(service_of_rest(AlertKind::no_answers), "*");
+    EXPECT_EQ(service_of_rest(AlertKind::no_master), "");
 }
 
 void add_random_facts(Directors& directors, std::size_t director, std::mt19937& random) {

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "lvsd/status/alerts.hpp"
+#include "lvsd/tools/ctl/cells.hpp"
 #include "lvsd/tools/ctl/doctor/doctor.hpp"
 #include "tests/unit/status/sample.hpp"
 
@@ -90,6 +91,27 @@ TEST_F(Doctors, NameTheLikelyMistakeOfAServerWhoseClientsStall) {
     EXPECT_THAT(advice("tun", large_segment), HasSubstr("advmss"));
     EXPECT_THAT(advice("nat", datagram), HasSubstr("fullnat"));
     EXPECT_THAT(found(), ElementsAre("clients get no response from 10.0.0.1:80 of web"));
+}
+
+TEST_F(Doctors, BlameNoServerForClientsThatWaitInAQueue) {
+    auto& snapshot = *facts_.now;
+    snapshot.services.edit(0).stall = {*parse_endpoint("192.0.2.10:80"), status::Stall::Packet::response, 3};
+    EXPECT_THAT(findings().front().command, HasSubstr("ss -tni"));
+
+    status::sum_up(snapshot, {{status::Cause::overloaded, "", "web"}});
+    EXPECT_THAT(diagnose(facts_).front().command, HasSubstr("max_connections"));
+}
+
+TEST(AlertTitle, SaysIfOnlyAFailoverWouldHarmClients) {
+    status::Alert alert;
+    alert.summary = "web has no server";
+    alert.is_urgent = true;
+    alert.service = "web";
+    alert.directors = {"d2"};
+    EXPECT_EQ(alert_title(alert), "web has no server (on d2; clients would notice it after a failover)");
+
+    alert.affects_clients = true;
+    EXPECT_EQ(alert_title(alert), "web has no server (on d2)");
 }
 
 TEST_F(Doctors, NoticeThatThereAreTooManyConnections) {
