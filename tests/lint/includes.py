@@ -50,7 +50,7 @@ MAY_INCLUDE = {
 }
 MAY_INCLUDE["director"] = set(MAY_INCLUDE)
 MAY_INCLUDE["main.cpp"] = set(MAY_INCLUDE) | {"tools/run"}
-MAY_INCLUDE["tools/run"] = {"director", "host/preflight", "vrrp"}
+MAY_INCLUDE["tools/run"] = {"api/metrics", "director", "host/preflight", "vrrp"}
 MAY_INCLUDE["tools/backup"] = {"checkers", "cluster/replication", "config", "director", "host/preflight"}
 MAY_INCLUDE["tools/ctl"] = {"cluster/timeline", "config", "ipvs", "status"}
 MAY_INCLUDE["tools/import"] = {"checkers", "config", "net", "proxy"}

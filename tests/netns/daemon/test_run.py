@@ -117,6 +117,12 @@ def test_the_line_of_the_readme_serves_for_a_normal_user_and_leaves_nothing(lapt
     wait_for(lambda: laptop.belongings() == before, 10, "nothing is left")
 
 
+def test_the_page_needs_its_port(laptop):
+    laptop.node.serve("other", "127.0.0.1:9107")
+    done = laptop.run("timeout", "20", *LOCAL_LINE, "--page")
+    assert done.returncode == 1 and "leave out --page" in done.stderr
+
+
 def test_a_closed_terminal_stops_it(laptop):
     before = laptop.belongings()
     window, terminal = pty.openpty()

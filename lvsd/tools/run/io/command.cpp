@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "lvsd/api/metrics/io/listen_socket.hpp"
 #include "lvsd/base/io/init.hpp"
 #include "lvsd/base/io/route.hpp"
 #include "lvsd/base/io/runtime.hpp"
@@ -96,8 +97,16 @@ bool check_service(const model::Config& config) {
     return false;
 }
 
+// Otherwise the address that the run prints would show another program's page.
+bool check_page(const model::Config& config) {
+    const auto listener = metrics::listen_on(std::get<Endpoint>(config.metrics.listen));
+    if (!listener) complain(to_string(listener.error()) + "; stop the program that has this port, or leave out --page");
+    return listener.has_value();
+}
+
 // Returns false, after a message, if the run would serve nobody or harm another host.
 bool check_host(const Request& request, const model::Config& config) {
+    if (request.has_page && !check_page(config)) return false;
     if (!request.vip) return check_service(config);
     if (!director::check_capabilities(config)) return false;
 
