@@ -4,7 +4,7 @@
 import { Gallery, Label, LabelGroup } from "@patternfly/react-core";
 import { byteRate, clock, latency, number, percent } from "./format";
 import { useMarks } from "./marks";
-import { Remark, Section } from "./parts";
+import { Failure, Remark, Section } from "./parts";
 import { MARK_COLORS, Plot } from "./Plot";
 import type { Chart, Series } from "./Plot";
 import { useTrend } from "./queries";
@@ -72,17 +72,18 @@ function MarkedPlots({ service, servers = [], trend }: Props & { trend: TrendPoi
 }
 
 export function Charts(props: Props) {
-  const { data: trend = [], isPending } = useTrend(props.service);
+  const { data: trend = [], error, isSuccess } = useTrend(props.service);
   const hasTraffic = trend.some(
     (point) => point.requests || point.active_connections || point.byte_rate || point.connection_rate,
   );
 
   return (
     <Section id="traffic" title="The last 15 minutes">
+      <Failure error={error} />
       {hasTraffic ? (
         <MarkedPlots {...props} trend={trend} />
       ) : (
-        <Remark>{!isPending && "lvsd has recorded no traffic."}</Remark>
+        <Remark>{isSuccess && "lvsd has recorded no traffic."}</Remark>
       )}
     </Section>
   );

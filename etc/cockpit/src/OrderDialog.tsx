@@ -3,10 +3,10 @@
 // The question before a change. It shows lvsd's plan, and makes the change only while that plan is still the same.
 import { Alert, Button, Form, Modal, ModalBody, ModalFooter, ModalHeader } from "@patternfly/react-core";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { useRef, useState } from "react";
-import type { SubmitEvent } from "react";
+import { useState } from "react";
+import type { MouseEvent, SubmitEvent } from "react";
 import type { Outcome, Plan } from "./answers";
-import { errorText } from "./bus";
+import { errorText, isGuarded } from "./bus";
 import { membersOf } from "./directors";
 import { join } from "./format";
 import { useLive } from "./live";
@@ -17,10 +17,22 @@ import { ORDERS } from "./orders";
 import type { Order } from "./orders";
 import { queryClient } from "./queries";
 
-function textsOf({ notice, lines, refusals }: Plan) {
+// The lines of a plan concern only this director. The others can have another configuration.
+function linesOnDirectors({ changes, directors = [] }: Plan): string[] {
+  return directors.flatMap((director) => {
+    const notes = director.notes.map((note) => `${director.name}: ${note}`);
+    const differs = director.changes && !changes;
+    return differs ? [`${director.name} has another configuration, and would change.`, ...notes] : notes;
+  });
+}
+
+function textsOf(plan: Plan) {
+  const { notice, lines, warnings = [], refusals } = plan;
   const hasNotice = lines.some((line) => line.includes(notice));
+  const changes = join("\n", !hasNotice && notice, ...lines, ...linesOnDirectors(plan)) || "Nothing would change.";
+
   return {
-    details: join("\n", !hasNotice && notice, ...lines) || "Nothing would change.",
+    details: join("\n", changes, ...warnings.map((warning) => `Warning: ${warning}`)),
     refusal: refusals.map(({ director, text }) => `${director}: ${text}`).join("\n"),
   };
 }
@@ -42,13 +54,17 @@ function remarksOn({ stored, notes = [], directors = [], address, token }: Outco
   return remarks.join("\n");
 }
 
+// A refusal can arrive between the two clicks, and the second one would override it unread.
+function ignoreDoubleClick(event: MouseEvent) {
+  if (event.detail > 1) event.preventDefault();
+}
+
 export function OrderDialog({ action, target, onClose }: Question & { onClose: () => void }) {
   const { cluster } = useLive().overview;
   const order: Order = ORDERS[action];
   const [values, setValues] = useState(DEFAULT_VALUES);
   const [hasPlanChanged, setPlanChanged] = useState(false);
   const [remarks, setRemarks] = useState("");
-  const isClosed = useRef(false);
 
   function isNeeded(field: Field): boolean {
     if (field === "scope") return membersOf(cluster).length > 0;
@@ -69,33 +85,35 @@ export function OrderDialog({ action, target, onClose }: Question & { onClose: (
   });
   const shown = plan.isSuccess ? plan.data : undefined;
 
-  function close() {
-    if (isClosed.current) return;
-    isClosed.current = true;
-    onClose();
-  }
-
-  async function carryOut() {
+  async function carryOut(force: boolean) {
     if (!order.effect) {
       const { data: current } = await plan.refetch({ throwOnError: true });
       const isSame = current?.details === shown?.details && current?.refusal === shown?.refusal;
       setPlanChanged(!isSame);
-      if (!isSame || isClosed.current) return;
+      if (!isSame) return;
     }
 
-    const outcome = await order.send<Outcome>(target, values, { force: Boolean(shown?.refusal) });
+    const outcome = await order.send<Outcome>(target, values, { force });
     queryClient.invalidateQueries();
 
     const text = remarksOn(outcome);
     setRemarks(text);
-    if (!text) close();
+    if (!text) onClose();
   }
 
   const change = useMutation({ mutationFn: carryOut });
 
+  // An order without a dry run shows lvsd's objection only when it is tried.
+  const needsForce = order.effect ? isGuarded(change.error) : Boolean(shown?.refusal);
+
   function submit(event: SubmitEvent) {
     event.preventDefault();
-    change.mutate();
+    change.mutate(needsForce);
+  }
+
+  // A change cannot be called back, and the user must learn how it has ended.
+  function close() {
+    if (!change.isPending) onClose();
   }
 
   function edit(field: Field, value: string) {
@@ -107,7 +125,8 @@ export function OrderDialog({ action, target, onClose }: Question & { onClose: (
   const question = order.question?.(target) ?? `${order.label}: ${target}?`;
   const details = remarks || (order.effect?.(cluster) ?? shown?.details);
   const error = change.error ?? plan.error;
-  const refusal = error ? errorText(error) : shown?.refusal;
+  const obstacle = order.obstacle?.(cluster, target);
+  const refusal = obstacle || (error ? errorText(error) : shown?.refusal);
 
   return (
     <Modal isOpen variant="medium" position="top" aria-labelledby="question" onClose={close}>
@@ -145,13 +164,14 @@ export function OrderDialog({ action, target, onClose }: Question & { onClose: (
             id="confirm"
             type="submit"
             form="order"
-            variant={shown?.refusal ? "danger" : "primary"}
-            isDisabled={!isComplete || plan.isFetching || change.isPending}
+            variant={needsForce ? "danger" : "primary"}
+            isDisabled={!isComplete || Boolean(obstacle) || plan.isFetching || change.isPending}
+            onClick={ignoreDoubleClick}
           >
-            {shown?.refusal ? `${order.label} anyway` : order.label}
+            {needsForce ? `${order.label} anyway` : order.label}
           </Button>
         )}
-        <Button id="cancel" variant="link" onClick={close}>
+        <Button id="cancel" variant="link" isDisabled={change.isPending} onClick={close}>
           Close
         </Button>
       </ModalFooter>

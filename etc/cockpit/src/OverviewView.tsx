@@ -2,10 +2,10 @@
 //
 // The first screen. It answers whether clients are served, by whom, and why by that director.
 import { Alert, Icon } from "@patternfly/react-core";
-import { CheckCircleIcon, ExclamationCircleIcon } from "@patternfly/react-icons";
+import { CheckCircleIcon, ExclamationCircleIcon, QuestionCircleIcon } from "@patternfly/react-icons";
 import { Alerts } from "./Alerts";
 import { Charts } from "./Charts";
-import { servingNames, whyMaster } from "./directors";
+import { advertisingMasters, servingNames, whyMaster } from "./directors";
 import { list } from "./format";
 import { useLive } from "./live";
 import { Section } from "./parts";
@@ -15,23 +15,29 @@ import type { Overview } from "./status";
 // The view of the cluster has all routers.
 const ROUTERS_EXPLAINED = 2;
 
-function verdictOf(overview: Overview): { isGood: boolean; text: string } {
-  const names = list(servingNames(overview));
-  if (!names) return { isGood: false, text: "No director serves clients" };
+const ICONS = { success: <CheckCircleIcon />, warning: <QuestionCircleIcon />, danger: <ExclamationCircleIcon /> };
 
-  const doClientsFail = overview.daemon.alerts.some((alert) => alert.affects_clients);
-  if (doClientsFail) return { isGood: false, text: `Clients reach ${names}, but some or all of them fail` };
+function verdictOf({ cluster, routers, daemon }: Overview): { status: keyof typeof ICONS; text: string } {
+  const doClientsFail = daemon.alerts.some((alert) => alert.affects_clients);
 
-  return { isGood: true, text: `Clients are served by ${names}` };
+  const names = list(servingNames(cluster));
+  if (names && doClientsFail) return { status: "danger", text: `Clients reach ${names}, but some or all of them fail` };
+  if (names) return { status: "success", text: `Clients are served by ${names}` };
+
+  const masters = list(advertisingMasters(routers));
+  if (masters && !doClientsFail)
+    return { status: "warning", text: `Clients reach ${masters}; whether they are served is not known` };
+
+  return { status: "danger", text: "No director serves clients" };
 }
 
 function Verdict() {
-  const { isGood, text } = verdictOf(useLive().overview);
+  const { status, text } = verdictOf(useLive().overview);
 
   return (
     <span id="verdict" role="status">
-      <Icon isInline status={isGood ? "success" : "danger"}>
-        {isGood ? <CheckCircleIcon /> : <ExclamationCircleIcon />}
+      <Icon isInline status={status}>
+        {ICONS[status]}
       </Icon>{" "}
       {text}
     </span>

@@ -9,7 +9,7 @@ import { DataTable } from "./DataTable";
 import type { Column } from "./DataTable";
 import { number } from "./format";
 import { OLD_US, useLive } from "./live";
-import { Choice, Remark, Section, Since, StateLabel } from "./parts";
+import { Choice, Failure, Remark, Section, Since, StateLabel } from "./parts";
 import { SERVICES_PER_PAGE, useOverview } from "./queries";
 import type { Service, SortOrder } from "./status";
 
@@ -94,9 +94,10 @@ export function Services() {
   const { overview } = useLive();
   const [{ filter, order, page }, select] = useState({ filter: "", order: "health" as SortOrder, page: 1 });
 
-  // lvsd takes the filter as a shell pattern, so only the characters of names and addresses pass.
+  // lvsd takes the filter as a shell pattern, so only the characters of names and addresses pass. But "[" would begin a set.
   const plainFilter = filter.replace(/[^\w.:\]-]/g, "").slice(0, 60);
-  const { services, matching } = useOverview(plainFilter, order, (page - 1) * SERVICES_PER_PAGE).data ?? overview;
+  const { data, error } = useOverview(plainFilter, order, (page - 1) * SERVICES_PER_PAGE);
+  const { services, matching } = data ?? overview;
   const { totals } = overview.daemon;
 
   const controls = (
@@ -122,6 +123,7 @@ export function Services() {
       <Remark>
         {totals.services_up} of {totals.services} services and {totals.servers_up} of {totals.servers} servers are up.
       </Remark>
+      <Failure error={error} />
       <DataTable
         label="Services"
         columns={COLUMNS}

@@ -6,6 +6,11 @@ export type Plan = {
   notice: string;
   lines: string[];
   refusals: { director: string; text: string }[];
+
+  // Only the plan of a configuration has these.
+  changes?: boolean;
+  warnings?: string[];
+  directors?: { name: string; result: string; changes: boolean; notes: string[] }[];
 };
 
 // Each command answers with some of these members.

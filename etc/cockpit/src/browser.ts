@@ -8,10 +8,19 @@ function subscribeToHash(onChange: () => void) {
   return () => window.removeEventListener("hashchange", onChange);
 }
 
+// A typed address can have a percent sign that encodes nothing.
+function decode(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}
+
 // Returns the parts of a path such as #/services/shop. Cockpit's shell copies this path into its own address.
 export function usePath(): string[] {
   const hash = useSyncExternalStore(subscribeToHash, () => location.hash);
-  return hash.split("/").slice(1).map(decodeURIComponent);
+  return hash.split("/").slice(1).map(decode);
 }
 
 export function linkToService(name: string): string {

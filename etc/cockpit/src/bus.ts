@@ -66,6 +66,11 @@ export function options(values: Partial<Record<OptionName, string | number | boo
   return Object.fromEntries(variants);
 }
 
+// Returns whether lvsd has refused an order that it would carry out with `force`.
+export function isGuarded(error: Error | null): boolean {
+  return error?.name.endsWith(".Guarded") ?? false;
+}
+
 export function errorText(error: Error): string {
   const lacksRights = /AccessDenied|NotAuthorized/.test(error.name);
   return lacksRights ? "This needs administrative access, or the group lvsd." : error.message;

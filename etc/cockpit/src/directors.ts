@@ -2,7 +2,7 @@
 //
 // Derives from the overview which directors exist, which of them get clients, and why.
 import { join } from "./format";
-import type { Cluster, DirectorReport, Member, Overview, Peer, Router } from "./status";
+import type { Cluster, DirectorReport, Member, Peer, Router } from "./status";
 
 export type Director = {
   name: string;
@@ -43,12 +43,13 @@ export function directorsOf(cluster: Cluster): Director[] {
   return [...names].sort().map((name) => directorOf(name, cluster));
 }
 
-// Returns the names of the directors that get clients. A master that is not on the cluster link has only an address.
-export function servingNames({ cluster, routers }: Overview): string[] {
-  const directors = directorsOf(cluster);
-  const serving = directors.filter((director) => director.hasClients);
-  if (serving.length || directors.length > 1) return serving.map((director) => director.name);
+// Returns the names of the directors that say that they get clients.
+export function servingNames(cluster: Cluster): string[] {
+  return directorsOf(cluster).flatMap((director) => (director.hasClients ? [director.name] : []));
+}
 
+// Returns the addresses of the masters whose adverts this director hears. An advert says nothing about the services.
+export function advertisingMasters(routers: Router[]): string[] {
   const backups = routers.flatMap((router) => router.instances).filter((instance) => instance.state === "backup");
   return [...new Set(backups.flatMap((instance) => instance.master ?? []))];
 }

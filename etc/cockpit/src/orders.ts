@@ -19,6 +19,9 @@ export type Order = {
   // Says what would happen. An order without it asks lvsd by a dry run.
   effect?: (cluster: Cluster) => string;
 
+  // Says why the order makes no sense now, if lvsd would not refuse it.
+  obstacle?: (cluster: Cluster, target: string) => string | false;
+
   // A dry run answers with a Plan, and any other call with an Outcome.
   send: <Answer extends Plan | Outcome>(target: string, values: Values, mode: Mode) => Promise<Answer>;
 };
@@ -42,15 +45,22 @@ function serverOrder(label: string, action: string, ...fields: Field[]): Order {
   };
 }
 
-function routerOrder(label: string, action: string, effect: string): Order {
-  return {
-    label,
-    effect: (cluster) => {
-      const peers = peersOf(cluster).map((peer) => peer.summary);
-      return `${effect}\n${peers.join("\n") || "No other director is reachable."}`;
-    },
-    send: (target) => command("OverrideRouter", "ss", target, action),
-  };
+function describePeers(cluster: Cluster): string {
+  const summaries = peersOf(cluster).map((peer) => peer.summary);
+  return summaries.join("\n") || "No other director is known.";
+}
+
+// If no other director is known, a router of another program may follow.
+function lackOfSuccessor(cluster: Cluster): string | false {
+  const peers = peersOf(cluster);
+  const areAllAbsent = peers.length > 0 && peers.every((peer) => peer.state !== "present");
+  return areAllAbsent && "No other director would take the addresses.";
+}
+
+// The action "switchover" first verifies that the successor is ready, and has the connections.
+function handOver<Answer>(router: string, mode: Mode): Promise<Answer> {
+  const isForced = "force" in mode && mode.force;
+  return command("OverrideRouter", "ss", router, isForced ? "failover" : "switchover");
 }
 
 export const ORDERS = {
@@ -70,6 +80,8 @@ export const ORDERS = {
     label: "Confirm",
     question: (target) => `Keep configuration #${target}?`,
     effect: () => "lvsd will not go back to the former configuration.",
+    obstacle: ({ history }, target) =>
+      history.find((revision) => revision.current)?.number !== Number(target) && "It is no longer in force.",
     send: () => command("Confirm", ""),
   },
 
@@ -101,8 +113,18 @@ export const ORDERS = {
     send: (target, _, mode) => command("UnblockClient", "sa{sv}", target, options("dry_run" in mode ? mode : {})),
   },
 
-  failover: routerOrder("Fail over", "failover", "This director gives up the addresses, and another one takes them."),
-  release: routerOrder("Release", "release", "This director may become master again."),
+  failover: {
+    label: "Fail over",
+    effect: (cluster) =>
+      `This director gives up the router, and any others of its sync group.\n${describePeers(cluster)}`,
+    obstacle: lackOfSuccessor,
+    send: (target, _, mode) => handOver(target, mode),
+  },
+  release: {
+    label: "Release",
+    effect: (cluster) => `This director may become master again.\n${describePeers(cluster)}`,
+    send: (target) => command("OverrideRouter", "ss", target, "release"),
+  },
 
   invite: {
     label: "Add a director",
@@ -115,7 +137,7 @@ export const ORDERS = {
     fields: ["address", "token"],
     question: () => "Join a cluster?",
     effect: () => "This director takes the key and the configuration of that cluster.",
-    send: (_, { address, token }) => command("ClusterJoin", "ssa{sv}", address, token, {}),
+    send: (_, { address, token }, mode) => command("ClusterJoin", "ssa{sv}", address, token, options(mode)),
   },
   "remove-member": {
     label: "Remove",

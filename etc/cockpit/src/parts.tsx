@@ -1,9 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The small components that several views use.
-import { Card, CardBody, CardHeader, CardTitle, FormSelect, FormSelectOption, Label } from "@patternfly/react-core";
+import {
+  Alert,
+  Card,
+  CardBody,
+  CardHeader,
+  CardTitle,
+  FormSelect,
+  FormSelectOption,
+  Label,
+} from "@patternfly/react-core";
 import type { FormSelectProps, LabelProps } from "@patternfly/react-core";
 import type { ReactNode } from "react";
+import { errorText } from "./bus";
 import { span } from "./format";
 import { useLive } from "./live";
 import type { RouterState, ServerState, ServiceState } from "./status";
@@ -46,6 +56,11 @@ export function Since({ time }: { time: number }) {
 // A line of small text. It takes no room without children.
 export function Remark({ children }: { children: ReactNode }) {
   return children ? <div className="subtle">{children}</div> : null;
+}
+
+// Says why a query has failed. It takes no room without an error.
+export function Failure({ error }: { error: Error | null }) {
+  return error && <Alert isInline component="p" variant="danger" title={errorText(error)} />;
 }
 
 type SectionProps = { id: string; title: ReactNode; actions?: ReactNode; children: ReactNode };

@@ -42,6 +42,8 @@ address = "{VIP}:80"
 routes = [{{ name = "api", path = "/api/", group = "web" }}, {{ name = "pages", group = "web" }},
           {{ name = "old", path = "/old/", redirect = "https://example.org/{SECRET}" }}]
 """
+SILENCE = """table ip silence { chain output { type filter hook output priority 0;
+    ip protocol udp drop; ip daddr 10.77.0.3 ip protocol tcp drop; }; }"""
 VIEWS = {
     "": ("#traffic", "Latency"),
     "services": ("#services", "mail", "shop"),
@@ -201,6 +203,43 @@ def test_a_block_shows_its_plan_and_stops_the_client(site, page):
     wait_for(is_served, PATIENCE, "the client is served again")
 
 
+def test_the_plan_of_an_apply_names_another_director_that_would_change(site, page):
+    text = site.master.config.read_text()
+    site.master.accept(text.replace("/healthz", "/elsewhere"))
+    try:
+        gain_access(site)
+        page.click('[data-action="apply"]')
+        page.shows("#details", "d1 has another configuration, and would change")
+        page.click("#cancel")
+    finally:
+        site.master.accept(text)
+
+
+def test_a_failover_needs_force_while_the_successor_is_not_ready(site, page):
+    wait_for(lambda: site.master.lvsctl("switchover"), PATIENCE, "d1 hands over", 0.5)
+    site.master.lvsctl("drain", "--director")
+
+    gain_access(site)
+    page.go("cluster")
+    page.click('[data-action="failover"]')
+    page.click("#confirm")
+    page.shows("#refusal", "this director stays master")
+    page.shows("#confirm", "Fail over anyway")
+    assert site.backup.routers() == {("web", "ipv4"): "master"}
+
+    site.master.lvsctl("enable", "--director")
+    page.confirm()
+    wait_master(site.master.node, site.backup.node)
+
+
+def test_a_master_that_only_sends_adverts_is_called_neither_well_nor_gone(site, page):
+    site.master.node.run(["nft", SILENCE])
+    try:
+        page.shows("#verdict", f"Clients reach {site.master.node.address()}; whether they are served is not known")
+    finally:
+        site.master.node.run(["nft", "delete table ip silence"])
+
+
 def test_a_failover_is_seen_in_the_picture(site, page):
     site.master.node.run(["ip", "link", "set", "eth0", "down"])
     try:
@@ -287,6 +326,9 @@ def test_the_listener_serves_it_read_only_and_only_on_request(site):
         page.go(path)
         page.shows(*VIEWS[path])
         assert page.count("button[data-action]") == 0
+
+    page.go("services/50%")
+    page.shows("main", "There is no service 50%")
 
     service = page.get(f"{LISTENER}/service.json?name=shop")
     assert "(hidden)" in service and SECRET not in service
