@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from _servers import own, prepare, write
-from labkit.paths import CACHE
+from labkit.conda import from_conda
 from labkit.waiting import wait_for
 
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
@@ -194,10 +194,11 @@ def mariadb(folder: Path, node, sql: str) -> str:
 
 
 def mysql(folder: Path, node, *options: str):
-    """Returns the process, and a function that runs SQL. Debian has no MySQL, so this needs the one of the benchmark."""
-    program = CACHE / "conda/mysql-server-9.6/bin/mysqld"
-    if not program.exists():
-        pytest.skip("MySQL is missing; `tests/lab bench databases` fetches it")
+    """Returns the process, and a function that runs SQL. Debian has no MySQL, so it comes from conda-forge."""
+    program = from_conda("mysql-server=9.6", "mysqld")
+    if not program:
+        pytest.skip("it needs micromamba, and mysql-server of conda-forge")
+
     data = folder / f"mysql-{node.name}"
     common = [program, "--no-defaults", "--user=root", "--innodb-redo-log-capacity=8M", f"--datadir={data}"]
     prepare([*common, "--initialize-insecure"])

@@ -26,7 +26,7 @@ virtual_service.tcp = {{ address = "{NETWORK.vip}:81", forward = "proxy", {serve
 """
 
 
-@pytest.mark.timeout(1200)
+@pytest.mark.timeout(1800)
 def test_memory_grows_little_when_the_ring_of_events_is_full(make_cluster):
     cluster = make_cluster(NETWORK)
     cluster["s1"].serve("web", SERVER)
@@ -43,7 +43,8 @@ def test_memory_grows_little_when_the_ring_of_events_is_full(make_cluster):
         for words in (["apply"], ["rollback"], ["drain", "--force", SERVER], ["undrain", SERVER]):
             member.lvsctl(*words)
 
-    while min(member.log().count("\n") for member in members) < RING:
+    # The heap settles only after the ring has begun to free its oldest events.
+    while min(member.log().count("\n") for member in members) < 1.5 * RING:
         one_round()
         client.certificate(HOST)
     before = memory_by_program(nodes)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Plants the faults of mutants.txt into the cluster simulator, which must find each within 5,000 histories.
+"""Plants the faults of mutants.txt into the cluster simulator, which must find each within its HISTORIES.
 
 mutants.py BUILD_DIR [--only PATTERN]   BUILD_DIR is a release build that has cluster_sim
 mutants.py ... --simulator witness      the same for witness_sim and ../witness/mutants.txt; likewise `availability`
@@ -20,7 +20,8 @@ from pathlib import Path
 from lint.common import ROOT, finish
 from lint.mutants import misfits, read_table
 
-HISTORIES = 5000
+# A history of the witness is short, and only about one in 10,000 lets a vote overtake a waiver.
+HISTORIES = {"cluster": 5000, "witness": 50_000, "availability": 5000}
 SWITCH = """#pragma once
 #include <cstdlib>
 #include <string_view>
@@ -81,7 +82,7 @@ def build_program(build: Path, target: str, mutants) -> Path:
     return out / target
 
 
-def hunt(program: Path, name: str, count: int = HISTORIES) -> tuple[bool, str]:
+def hunt(program: Path, name: str, count: int) -> tuple[bool, str]:
     """Whether the simulator fails or crashes within so many histories, and how."""
     before = os.times()
     done = subprocess.run(
@@ -104,7 +105,7 @@ def main() -> int:
     what.add_argument("build", type=Path, nargs="?")
     what.add_argument("--check", action="store_true")
     parser.add_argument("--only", default="")
-    parser.add_argument("--simulator", choices=["cluster", "witness", "availability"], default="cluster")
+    parser.add_argument("--simulator", choices=HISTORIES, default="cluster")
     options = parser.parse_args()
     table = ROOT / "tests/sim" / options.simulator / "mutants.txt"
     mutants = [each for each in read_table(table) if re.search(options.only, each.name)]
@@ -116,7 +117,7 @@ def main() -> int:
         sys.exit(f"the simulator fails without a mutant: {control[1]}")
     names, survivors = dict.fromkeys(mutant.name for mutant in mutants), 0
     for name in names:
-        is_found, how = hunt(program, name)
+        is_found, how = hunt(program, name, HISTORIES[options.simulator])
         survivors += not is_found
         print(f"{'ok ' if is_found else 'BAD'} {name}: {how}", flush=True)
     print(f"{len(names)} mutants, {survivors} survived")
