@@ -28,6 +28,11 @@ def here() -> str:
     return platform.freedesktop_os_release().get("VERSION_CODENAME", "")
 
 
+def other() -> str:
+    """The release that this machine is not."""
+    return next(name for name in SUITES if name != here())
+
+
 @functools.cache
 def _mirrors() -> dict[str, str]:
     """The address of each suite in this machine's sources. Debian's own mirrors win over other repositories."""

@@ -24,6 +24,19 @@ def lend(root: Path) -> None:
     _run(root)
 
 
+def lend_node(root: Path) -> None:
+    """Copies Node.js and npm into a Debian that has libatomic1. npm uses the registry and the trusted CAs of this machine."""
+    local = root / "usr/local"
+    npm = Path(shutil.which("npm")).resolve()  # PACKAGE/bin/npm-cli.js
+    shutil.copy(shutil.which("node"), local / "bin")
+    shutil.copytree(npm.parents[1], local / "lib/npm", symlinks=True)
+    (local / "bin/npm").symlink_to(f"../lib/npm/bin/{npm.name}")
+
+    registry = subprocess.check_output([npm, "config", "get", "registry"], text=True).strip()
+    shutil.copy("/etc/ssl/certs/ca-certificates.crt", local / "lib/npm/trusted.crt")
+    (root / "root/.npmrc").write_text(f"registry={registry}\ncafile=/usr/local/lib/npm/trusted.crt\n")
+
+
 def commands() -> Path:
     """A folder with links to their commands and to Node.js. In PATH it can precede Debian's folders, and hides nothing else."""
     folder = BUILD / "toolchain"

@@ -30,10 +30,11 @@ CAPABILITIES = (
 DAEMONS = ("systemd", "dbus", "dbus-daemon", "polkitd", *packages.SERVICES)
 
 
-@pytest.fixture(params=releases.SUITES)
-def root(request, tmp_path):
-    made = tmp_path / request.param
-    roots.bootstrap(request.param, (), made)
+@pytest.fixture
+def root(tmp_path):
+    """It has the other release, because every run tries this machine's."""
+    made = tmp_path / releases.other()
+    roots.bootstrap(releases.other(), (), made)
     toolchain.lend(made)
     shutil.rmtree(made / "var/lib/apt/lists")
     (made / "etc/hosts").write_text("127.0.0.1 localhost\n::1 localhost\n")

@@ -2,7 +2,7 @@
 """A newcomer's way on a clean Debian 12 and 13: packaging/install, a second director, `lvsd run`, a failover and a purge.
 
 The directors are containers with only systemd. They share this machine's kernel, so lvsd uses its proxy if that has no IPVS.
-With pytest's -s, the test shows the output and the time of the installation.
+On Debian 13 the first one has Node.js, so it also builds the page.
 """
 
 import json
@@ -11,8 +11,8 @@ import shutil
 import signal
 import subprocess
 import textwrap
-import time
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -41,7 +41,7 @@ TOPOLOGY = Topology(
     ),
 )
 PREPARE = """apt-get -q update
-apt-get -q -y --no-install-recommends install systemd-sysv
+apt-get -q -y --no-install-recommends install systemd-sysv libatomic1
 rm -r /var/lib/apt/lists/*
 : > /etc/machine-id
 echo 127.0.0.1 localhost > /etc/hosts
@@ -109,18 +109,25 @@ def answers(client, address: str) -> set[str]:
     )
 
 
-def install_from_sources(director) -> str:
-    toolchain.lend(director.root)
+def copy_sources(tree: Path) -> None:
+    """The copy compiles without optimisation, which is much faster. test_packages.py has the optimised programs."""
     shutil.copytree(
-        ROOT,
-        director.root / "root/lvsd",
-        symlinks=True,
-        ignore=lambda folder, _: ["build", ".git"] if folder == str(ROOT) else [],
+        ROOT, tree, symlinks=True, ignore=lambda folder, _: ["build", ".git"] if folder == str(ROOT) else []
     )
+    project = tree / "CMakeLists.txt"
+    project.write_text(project.read_text().replace("-O2 -DNDEBUG", "-O0 -DNDEBUG"))
 
-    began = time.monotonic()
+
+def install_from_sources(director, has_node: bool) -> str:
+    tree = director.root / "root/lvsd"
+    copy_sources(tree)
+    toolchain.lend(director.root)
+    if has_node:
+        toolchain.lend_node(director.root)
+
     output = sh(director, "lvsd/packaging/install")
-    print(f"\n{output}\npackaging/install took {time.monotonic() - began:.0f} s", flush=True)
+    assert any(tree.glob("build/packages/cockpit-lvsd_*.deb")) == has_node
+    assert ("cockpit-lvsd will not be built" in output) != has_node
 
     unwanted = ["cmake", "exim4-base", "g++", "git", "python3"]
     assert packages.missing(unwanted, director.root) == unwanted
@@ -186,18 +193,19 @@ def purge(director) -> None:
     wait_for(lambda: "lvsd" not in sh(director, "cat /proc/[0-9]*/comm"), 60, "no process of lvsd is left")
 
 
-@pytest.fixture(params=releases.SUITES)
-def debian(request, tmp_path):
-    with roots.overlay(roots.smallest(request.param), tmp_path / "debian") as root:
+@pytest.fixture
+def debian(release, tmp_path):
+    with roots.overlay(roots.smallest(release), tmp_path / "debian") as root:
         roots.chroot(root, "sh", "-ec", PREPARE)
         yield root
 
 
-def test_from_the_sources_to_a_pair_and_back(debian, tmp_path):
+@pytest.mark.parametrize("release", releases.SUITES)
+def test_from_the_sources_to_a_pair_and_back(release, debian, tmp_path):
     with Cluster(TOPOLOGY) as cluster, ExitStack() as stack:
         d1, d2 = (stack.enter_context(booted(cluster[name], debian, tmp_path / name)) for name in ("d1", "d2"))
 
-        output = install_from_sources(d1)
+        output = install_from_sources(d1, has_node=release == "trixie")
         assert LOCAL_LINE in output and PAIR_LINE in output
         install_as_advised(output, d1, d2)
 

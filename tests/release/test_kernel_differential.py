@@ -41,7 +41,10 @@ ON_THE_NEWEST = (*SOME, "persistent_on_the_last_port*")
 
 @pytest.fixture(
     scope="module",
-    params=[("6.1", SOME), pytest.param(("new", ON_THE_NEWEST), marks=pytest.mark.long)],
+    params=[
+        pytest.param(("6.1", SOME), marks=pytest.mark.timeout(900)),
+        pytest.param(("new", ON_THE_NEWEST), marks=[pytest.mark.long, pytest.mark.timeout(3000)]),
+    ],
     ids=lambda param: param[0],
 )
 def transcripts(request, tmp_path_factory):
@@ -67,7 +70,6 @@ def transcripts(request, tmp_path_factory):
     return folder, done
 
 
-@pytest.mark.timeout(3000)
 def test_ours_does_what_the_kernels_own_does(transcripts):
     folder, done = transcripts
     assert done.returncode == 0, done.stdout

@@ -12,4 +12,4 @@ pytestmark = pytest.mark.timeout(4000)
 
 @pytest.fixture(scope="module")
 def release() -> str:
-    return next(name for name in releases.SUITES if name != releases.here())
+    return releases.other()

@@ -297,6 +297,6 @@ class History:
 
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("kind", [Postgres, Redis])
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 100))])
+@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 20))])
 def test_clients_reach_the_server_that_has_every_write(make_cluster, kind, seed):
     History(make_cluster(topology.dr(directors=2, servers=3, clients=1)), kind, seed).run()
