@@ -94,7 +94,8 @@ export function Services() {
   const { overview } = useLive();
   const [{ filter, order, page }, select] = useState({ filter: "", order: "health" as SortOrder, page: 1 });
 
-  // lvsd takes the filter as a shell pattern, so only the characters of names and addresses pass. But "[" would begin a set.
+  // lvsd takes the filter as a shell pattern, so only the characters of names and addresses pass.
+  // The "[" of an IPv6 address is dropped, too, because it has a meaning in a pattern.
   const plainFilter = filter.replace(/[^\w.:\]-]/g, "").slice(0, 60);
   const { data, error } = useOverview(plainFilter, order, (page - 1) * SERVICES_PER_PAGE);
   const { services, matching } = data ?? overview;

@@ -10,7 +10,7 @@ export type Plan = {
   // Only the plan of a configuration has these.
   changes?: boolean;
   warnings?: string[];
-  directors?: { name: string; result: string; changes: boolean; notes: string[] }[];
+  directors?: { name: string; changes: boolean; notes: string[] }[];
 };
 
 // Each command answers with some of these members.

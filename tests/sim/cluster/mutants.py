@@ -20,7 +20,7 @@ from pathlib import Path
 from lint.common import ROOT, finish
 from lint.mutants import misfits, read_table
 
-# A history of the witness is short, and only about one in 10,000 lets a vote overtake a waiver.
+# The witness needs more histories, because a promise seldom overtakes a waiver. They are short.
 HISTORIES = {"cluster": 5000, "witness": 50_000, "availability": 5000}
 SWITCH = """#pragma once
 #include <cstdlib>
