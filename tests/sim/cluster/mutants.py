@@ -16,6 +16,7 @@ import shlex
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 from lint.common import ROOT, finish
 from lint.mutants import misfits, read_table
@@ -82,21 +83,37 @@ def build_program(build: Path, target: str, mutants) -> Path:
     return out / target
 
 
-def hunt(program: Path, name: str, count: int) -> tuple[bool, str]:
-    """Whether the simulator fails or crashes within so many histories, and how."""
-    before = os.times()
-    done = subprocess.run(
-        [program, "--count", str(count)],
-        env={**os.environ, "MUTANT": name},
-        text=True,
-        capture_output=True,
-        check=False,
-    )
-    seconds = os.times().children_user + os.times().children_system - before.children_user - before.children_system
-    if done.returncode == 0:
-        return False, f"nothing in {seconds:.0f} s"
-    failures = re.findall(r"FAILED: (.*)", done.stdout) or [f"a crash ({done.returncode}) {done.stderr[-200:]}"]
-    return True, f"{seconds:.1f} s, {failures[-1]}"
+class Failure(NamedTuple):
+    seed: int  # after a crash, only the seed at which the search began is known
+    text: str
+
+
+def first_failure(program: Path, mutant: str, first_seed: int, count: int) -> Failure | None:
+    """Finds the first history that fails or crashes. It does not wait while the simulator shortens that history."""
+    command = [program, "--first", str(first_seed), "--count", str(count)]
+    environment = {**os.environ, "MUTANT": mutant}
+    with subprocess.Popen(command, env=environment, text=True, stdout=subprocess.PIPE) as simulator:
+        if found := re.match(r"seed (\d+): (.*)", simulator.stdout.readline()):
+            simulator.kill()
+            return Failure(int(found[1]), found[2])
+        status = simulator.wait()
+    return Failure(first_seed, f"a crash ({status})") if status else None
+
+
+def hunt(program: Path, mutant: str, first_seed: int, count: int) -> tuple[bool, str]:
+    """Whether a history fails only because of the mutant, and what has happened."""
+    failure = first_failure(program, mutant, first_seed, count)
+    if failure is None:
+        return False, "no history fails"
+    if control := first_failure(program, "none", failure.seed, 1):
+        return False, f"seed {control.seed} fails without a mutant, too: {control.text}"
+    return True, f"seed {failure.seed}: {failure.text}"
+
+
+def first_seeds(mutants) -> dict[str, int]:
+    """The seed at which the search for each mutant begins, by its name."""
+    seeds = {mutant.name: 1 for mutant in mutants}
+    return seeds | {mutant.name: int(mutant.demands[0]) for mutant in mutants if mutant.demands}
 
 
 def main() -> int:
@@ -113,14 +130,13 @@ def main() -> int:
     if options.check or problems or not mutants:
         return finish(problems, len({mutant.source for mutant in mutants}))
     program = build_program(options.build.resolve(), f"{options.simulator}_sim", mutants)
-    if (control := hunt(program, "none", 500))[0]:
-        sys.exit(f"the simulator fails without a mutant: {control[1]}")
-    names, survivors = dict.fromkeys(mutant.name for mutant in mutants), 0
-    for name in names:
-        is_found, how = hunt(program, name, HISTORIES[options.simulator])
+
+    seeds, survivors = first_seeds(mutants), 0
+    for name, seed in seeds.items():
+        is_found, how = hunt(program, name, seed, HISTORIES[options.simulator])
         survivors += not is_found
         print(f"{'ok ' if is_found else 'BAD'} {name}: {how}", flush=True)
-    print(f"{len(names)} mutants, {survivors} survived")
+    print(f"{len(seeds)} mutants, {survivors} survived")
     return int(survivors != 0)
 
 

@@ -119,6 +119,7 @@ TEST(Handoff, TheNewerCopyCounts) {
     auto older = full_handoff();
     older.serial = 6;
     older.held.clear();
+    older.owned.clear();
     Copies copies;
     copies.file = print_handoff(older, kMachine);
     copies.warden = print_handoff(full_handoff(), kMachine);
