@@ -19,6 +19,14 @@ std::vector<std::string> working_servers(const Host& host, const std::string& na
     return out;
 }
 
+// A backup keeps the master's choice, so its standby serves only after a takeover.
+bool has_standby_for_takeover(const Host& host, const std::string& name) {
+    const auto status = host.daemon->status();
+    const auto service = std::ranges::find(status.services, name, [](const auto& each) { return each.name; });
+    const auto is_standby = [](const auto& server) { return server.state == status::ServerState::standby; };
+    return !is_master_of_all(host) && std::ranges::any_of(service->servers, is_standby);
+}
+
 auto settings_of(const Host& host) {
     const auto& desired = host.daemon->desired();
     return std::tuple(desired.config_generation, desired.handoff->overrides, host.files->hash);
@@ -83,6 +91,9 @@ void World::try_changes() {
             wait(pause);
         }
         wait(3s);
+
+        // Without a key, the master knows nothing of the drains.
+        if (!is_replicated && has_standby_for_takeover(first, service)) continue;
         if (working_servers(first, service).empty()) fail(first, "drains without force have left no server");
     }
 }

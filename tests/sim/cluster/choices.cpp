@@ -16,13 +16,13 @@ std::optional<Endpoint> weighted_server(const ipvs::Table& table, const ipvs::Se
     return std::nullopt;
 }
 
+}  // namespace
+
 bool is_master_of_all(const Host& host) {
     return !host.routers.empty() && std::ranges::all_of(host.routers, [](const auto& entry) {
         return entry.second.machine.state() == vrrp::State::master;
     });
 }
-
-}  // namespace
 
 // At most one server has a weight, and a server enters the table only alone.
 void World::check_one_writer(Host& host, const engine::Patch& patch, const ipvs::Table& sent) {

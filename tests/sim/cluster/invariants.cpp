@@ -403,6 +403,7 @@ void World::check_settled(Host& host) {
         fresh.on_role(now, router.name, Family::ipv4, router.machine.state() == vrrp::State::master, changes);
     auto config = config_;
     auto added = director::added_lists(config, added_servers(host)).by_service;
+    model::ListFaults list_faults;
     for (auto& service : config.services) {
         auto& own = added[service.name][""];
         const config::AddedServerRules rules(service);
@@ -412,8 +413,7 @@ void World::check_settled(Host& host) {
         const auto servers_of = [&](const model::RealServer& entry) {
             return entry.source == model::ServerSource::command ? own : lists[list_of(entry)];
         };
-        model::ListFaults ignored;
-        service = with_servers(service, {}, servers_of, ignored);
+        service = with_servers(service, {}, servers_of, list_faults);
     }
 
     // Unlike after a fresh start, an address that lvsd-proxy has served stays there.
@@ -450,10 +450,13 @@ void World::check_settled(Host& host) {
     };
     if (config_.cluster.channel && std::ranges::count_if(host.daemon->members(), agrees) + 1 != std::ssize(hosts))
         fail(host, "another director is missing on the cluster link, or differs");
-    // A healthy cluster has no alert. These two follow from overrides and from checks that cannot pass.
+
+    // A healthy cluster has no alert. But overrides and checks that cannot pass take servers out, and a file can give a
+    // server one tier by its name and another by its address.
+    std::set expected{status::AlertKind::server_down, status::AlertKind::service_down};
+    if (!list_faults.conflicts.empty()) expected.insert(status::AlertKind::host_name);
     for (const auto& alert : host.daemon->status().daemon.alerts)
-        if (alert.kind != status::AlertKind::server_down && alert.kind != status::AlertKind::service_down)
-            fail(host, "alert: " + alert.summary);
+        if (!expected.contains(alert.kind)) fail(host, "alert: " + alert.summary);
 }
 
 void World::check_masters() {

@@ -46,6 +46,11 @@ void refuse_watch(World& world) {
     }
 }
 
+std::string without_digits(std::string text) {
+    std::erase_if(text, [](char each) { return each >= '0' && each <= '9'; });
+    return text;
+}
+
 class ClusterSimulation {
 public:
     ClusterSimulation(std::uint64_t seed, bool with_transcript)
@@ -66,7 +71,7 @@ public:
         if (seed_ % kWatchEvery == 2)
             if (auto failure = attempt_apart(refuse_watch, with_transcript_); !failure.empty()) return failure;
         if (!with_transcript_) return attempt(actions_, false);
-        if (!attempt(actions_, false).empty()) shrink();
+        if (const auto failure = attempt(actions_, false); !failure.empty()) shrink(failure);
         return attempt(actions_, true);
     }
     [[nodiscard]] const std::vector<std::string>& transcript() const { return transcript_; }
@@ -117,13 +122,13 @@ private:
         return failure;
     }
 
-    // Removes one action after another, as long as the history still fails.
-    void shrink() {
+    // Removes one action after another, as long as the history still has this failure. Its numbers may change.
+    void shrink(const std::string& failure) {
         for (auto before = SIZE_MAX; std::exchange(before, actions_.size()) != actions_.size();)
             for (auto i = std::ssize(actions_); i-- > 0;) {
                 auto fewer = actions_;
                 fewer.erase(fewer.begin() + i);
-                if (!attempt(fewer, false).empty()) actions_ = std::move(fewer);
+                if (without_digits(attempt(fewer, false)) == without_digits(failure)) actions_ = std::move(fewer);
             }
     }
 

@@ -234,6 +234,8 @@ struct Host {
     bool had_bad_disk = false, had_no_module = false, may_have_lost_state = false, has_crashed = false;
 };
 
+[[nodiscard]] bool is_master_of_all(const Host& host);
+
 // A driver whose calls are functions. The simulated world does not notice those that are empty.
 template <class Effects = std::variant<std::monostate>>
 struct FakeDriver final : director::DriverOf<Effects> {
