@@ -202,6 +202,7 @@ def test_attacks():
 
 @pytest.mark.timeout(1200)
 def test_late_binding():
+    """On this kernel, lvsd replaces a stopped proxy (after 3 s) before the test `without_a_verdict` lets it go on."""
     run(
         "-m",
         "pytest",
@@ -210,7 +211,7 @@ def test_late_binding():
         "no:cacheprovider",
         Path(__file__).with_name("test_late_binding.py"),
         "-k",
-        "not (loss or different_options or outlive or without_a_gateway or cookies or stalled)",
+        "not (loss or different_options or outlive or without_a_gateway or cookies or stalled or without_a_verdict)",
     )
     assert not kernel_complaints()
 
