@@ -187,14 +187,14 @@ check = {{ kind = "tcp", interval = "5s" }}
             time.sleep(0.03)
 
 
-def assert_rolls(cluster, source, forward: str) -> None:
-    """200 applications roll without a fault, and then are served by directors that boot while the source is dead.
+def assert_rolls(cluster, source, forward: str, applications: int = 200) -> None:
+    """The applications roll without a fault, and then are served by directors that boot while the source is dead.
 
     The cluster is topology.nat() with two directors. The source runs on s1, and the pods on s2.
     """
     directors = [cluster["d1"], cluster["d2"]]
     with Pods(cluster["s2"], directors) as pods:
-        rollout = Rollout(cluster, source, pods, applications=200)
+        rollout = Rollout(cluster, source, pods, applications)
         members = make_members(directors, rollout.config(forward))
         rollout.wait_until_served()
         history = members[0].json("history")

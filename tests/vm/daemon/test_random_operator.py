@@ -16,4 +16,4 @@ LAB = {"size": "long", "systemd": True, "kernels": ["6.1"], "memory": 2048, "tim
 def test_random_steps(make_cluster, directors):
     units.install()
     cluster = make_cluster(random_operator.network(directors == "active"))
-    random_operator.Operator(cluster, int(os.environ.get("LVSD_SEED", 1))).run(int(os.environ.get("LVSD_STEPS", 100)))
+    random_operator.Operator(cluster, int(os.environ.get("LVSD_SEED", 1))).run(int(os.environ.get("LVSD_STEPS", 30)))

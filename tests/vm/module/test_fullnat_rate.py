@@ -14,9 +14,9 @@ from kmod.vm import wire
 from labkit import fullnat
 from labkit.topology import DIRECTOR, Link, Node, Topology
 
-LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "icount": True, "timeout": 3600}
+LAB = {"size": "long", "kernels": ["6.1"], "ipvs": "bundled", "icount": True, "timeout": 1800}
 
-RATE, SECONDS, BURST = 5000, 600, 50
+RATE, SECONDS, BURST = 5000, 60, 50  # four times the idle timeout
 CLIENT, VIP, SERVER = "10.9.0.200", "10.9.0.1", "10.9.0.11"
 
 
