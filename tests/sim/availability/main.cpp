@@ -46,10 +46,6 @@ IpAddress tracked_address(std::size_t tracker) {
     return server_address(250 + static_cast<std::int64_t>(tracker));
 }
 
-bool holds(const Host& host) {
-    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
-}
-
 // How well a director serves, or would. A greater value is better.
 struct Service {
     bool serves_all_clients = false;  // also those behind a gateway
@@ -275,7 +271,8 @@ private:
         if (world_.now < switched_ + kFailover) able_since_.assign(site_.directors, world_.now);
 
         // The successor may fail while the address is on its way. With a witness it can still win the lease first.
-        const bool is_moving = served_ + kSample >= world_.now && std::ranges::none_of(world_.hosts, holds);
+        const bool is_moving =
+            served_ + kSample >= world_.now && std::ranges::none_of(world_.hosts, is_master_of_first);
         if (begins && is_moving && site_.has_witness) changed_ += kLongestGap;
 
         // A master that loses its route yields, also to a backup whose servers are about to fail.
@@ -310,7 +307,7 @@ private:
     }
 
     void switch_over() {
-        const auto master = std::ranges::find_if(world_.hosts, holds);
+        const auto master = std::ranges::find_if(world_.hosts, is_master_of_first);
         if (master == world_.hosts.end() || !master->daemon || !is_settled()) return;
 
         // lvsctl refuses by itself if it knows no other director.
@@ -350,7 +347,7 @@ private:
 
         // A planned move that has just begun ends only by the timers of VRRP.
         watch(std::min(length, kLastYield));
-        if (std::ranges::none_of(world_.hosts, holds) && may_have_planned_move()) steady_ = nullptr;
+        if (std::ranges::none_of(world_.hosts, is_master_of_first) && may_have_planned_move()) steady_ = nullptr;
         watch(length - kLastYield);
 
         is_paused_ = false;
@@ -381,7 +378,7 @@ private:
     // address for long.
     void excuse_short_lease() {
         const auto has_short_lease = [this](const Host& host) {
-            return holds(host) && !site_.is_linked_to_all(host.number) && !site_.is_alone(host.number);
+            return is_master_of_first(host) && !site_.is_linked_to_all(host.number) && !site_.is_alone(host.number);
         };
         if (!site_.has_witness || std::ranges::none_of(world_.hosts, has_short_lease)) return;
 
@@ -416,7 +413,7 @@ private:
         const Host* worst = nullptr;
         for (const auto& host : world_.hosts) {
             const bool is_routed = !site_.is_cloud || world_.provider.target == host.number;
-            if (!holds(host) || !site_.reaches_clients(host.number) || !is_routed) continue;
+            if (!is_master_of_first(host) || !site_.reaches_clients(host.number) || !is_routed) continue;
             if (worst == nullptr || service_of(host) < service_of(*worst)) worst = &host;
         }
         return worst;
@@ -424,7 +421,7 @@ private:
 
     [[nodiscard]] bool has_master_without_token() const {
         const auto lacks_token = [this](const Host& host) {
-            return holds(host) && site_.has(expired_token, host.number);
+            return is_master_of_first(host) && site_.has(expired_token, host.number);
         };
         return std::ranges::any_of(world_.hosts, lacks_token);
     }
@@ -446,20 +443,22 @@ private:
         if (doubts_cloud(better)) return true;
 
         // Without a gateway, only a director that has served knows a client.
-        if (!site_.has_gateway && has_served_.empty() && std::ranges::any_of(world_.hosts, holds)) return true;
+        if (!site_.has_gateway && has_served_.empty() && std::ranges::any_of(world_.hosts, is_master_of_first))
+            return true;
 
         // If two masters cannot talk, neither knows which one has the address of the cloud.
         const bool may_have_lost_cloud = site_.is_cloud && world_.now < split_ + kClaimRefresh;
         const auto is_unaware = [this](const Host& host) {
             const auto target = world_.provider.target.value_or(host.number);
-            return holds(host) && target != host.number && !site_.can_talk(host.number, target);
+            return is_master_of_first(host) && target != host.number && !site_.can_talk(host.number, target);
         };
         if (may_have_lost_cloud && std::ranges::any_of(world_.hosts, is_unaware)) return true;
 
         // A holder that cannot talk with it stands in the way if it gets clients, if it has the lease or the address of
         // the cloud, or if it is heard and sees no reason for a penalty.
         return std::ranges::any_of(world_.hosts, [&](const Host& host) {
-            if (&host == &better || !holds(host) || site_.can_talk(host.number, better.number)) return false;
+            if (&host == &better || !is_master_of_first(host) || site_.can_talk(host.number, better.number))
+                return false;
 
             const bool is_heard = site_.is_known_to(host.number, better.number);
             return site_.reaches_clients(host.number) || site_.reaches_etcd(host.number) ||
@@ -517,10 +516,11 @@ private:
                 priority_of(host) > priority_of(*former) || world_.now < recovered_at_[former->number] + kFailover;
             return seems_better && world_.now < failed + kDetection;
         };
-        const bool has_yielded_in_vain = !holds(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
+        const bool has_yielded_in_vain =
+            !is_master_of_first(*former) && std::ranges::any_of(world_.hosts, is_failed_successor);
         const bool has_failed_claim = has_master_without_token() || doubts_cloud(*former) ||
                                       world_.now < world_.provider.failed_at[former->number] + kFailover;
-        if (has_failed_claim || has_yielded_in_vain || std::ranges::count_if(world_.hosts, holds) > 1) {
+        if (has_failed_claim || has_yielded_in_vain || std::ranges::count_if(world_.hosts, is_master_of_first) > 1) {
             steady_ = nullptr;
             return;
         }
@@ -566,8 +566,8 @@ private:
 
     // The warden keeps only a master's knowledge through a restart.
     void watch_claim(const Host& host) {
-        if (!host.daemon && !holds(host)) forgot_at_[host.number] = world_.now;
-        if (!holds(host)) return;
+        if (!host.daemon && !is_master_of_first(host)) forgot_at_[host.number] = world_.now;
+        if (!is_master_of_first(host)) return;
         auto& times = world_.provider.refused.contains(host.number) ? refused_at_ : claimed_at_;
         times[host.number] = world_.now;
     }
@@ -586,12 +586,12 @@ private:
             const auto tells_it = [&](const Host& other) {
                 return &other != &host && knows_route_[other.number] && site_.are_linked(host.number, other.number);
             };
-            const bool may_learn = !holds(host) || std::ranges::any_of(world_.hosts, tells_it);
+            const bool may_learn = !is_master_of_first(host) || std::ranges::any_of(world_.hosts, tells_it);
             auto& since = routed_since_[host.number];
             if (!host.daemon || !has_default_route(host) || !may_learn) since = world_.now;
 
             auto& knows = knows_route_[host.number];
-            knows = world_.now > since + kFailover || (knows && holds(host));
+            knows = world_.now > since + kFailover || (knows && is_master_of_first(host));
 
             if (host.daemon && site_.has(default_route, host.number)) is_lacking = true;
             if (knows_route_[host.number]) is_known = true;
@@ -612,11 +612,12 @@ private:
     // A master without a backup takes a longer lease. That lasts until it has had a backup for a while. If it dies, the
     // next master may serve by promises, and has still to wait out that lease.
     void watch_lease() {
-        if (has_long_lease_ && std::ranges::none_of(world_.hosts, holds)) alone_at_ = world_.now + kLongerLease;
+        if (has_long_lease_ && std::ranges::none_of(world_.hosts, is_master_of_first))
+            alone_at_ = world_.now + kLongerLease;
 
         for (const auto& host : world_.hosts) {
             if (!site_.reaches_etcd(host.number)) without_etcd_[host.number] = world_.now;
-            if (!site_.has_witness || !holds(host)) continue;
+            if (!site_.has_witness || !is_master_of_first(host)) continue;
             if (site_.is_alone(host.number)) alone_at_ = world_.now;
             if (site_.reaches_etcd(host.number)) has_long_lease_ = world_.now < alone_at_ + kFailover;
         }
@@ -643,7 +644,7 @@ private:
 
             watch_lease();
             watch_routes();
-            if (std::ranges::count_if(world_.hosts, holds) > 1) split_ = world_.now;
+            if (std::ranges::count_if(world_.hosts, is_master_of_first) > 1) split_ = world_.now;
 
             const auto* master = serving();
             check_served(master, best);

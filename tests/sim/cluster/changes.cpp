@@ -9,22 +9,27 @@
 namespace lvs::sim {
 namespace {
 
-std::vector<std::string> working_servers(const Host& host, const std::string& name) {
+std::vector<std::string> servers_in(status::ServerState state, const Host& host, const std::string& name) {
     std::vector<std::string> out;
     const auto status = host.daemon->status();
     for (const auto& service : status.services)
         for (const auto& server : service.servers)
-            if (service.name == name && server.state == status::ServerState::up && server.weight > 0)
+            if (service.name == name && server.state == state && server.weight > 0)
                 out.push_back(name + "/" + to_string(server.address));
     return out;
 }
 
-// A backup keeps the master's choice, so its standby serves only after a takeover.
+std::vector<std::string> working_servers(const Host& host, const std::string& name) {
+    return servers_in(status::ServerState::up, host, name);
+}
+
+// With `select = "one"` a backup keeps the master's choice, so its standby serves only after a takeover.
 bool has_standby_for_takeover(const Host& host, const std::string& name) {
-    const auto status = host.daemon->status();
-    const auto service = std::ranges::find(status.services, name, [](const auto& each) { return each.name; });
-    const auto is_standby = [](const auto& server) { return server.state == status::ServerState::standby; };
-    return !is_master_of_all(host) && std::ranges::any_of(service->servers, is_standby);
+    const auto& services = host.daemon->desired().config->services;
+    const auto service = std::ranges::find(services, name, &model::VirtualService::name);
+    if (service->select != model::Select::one || is_master_of_all(host)) return false;
+
+    return !servers_in(status::ServerState::standby, host, name).empty();
 }
 
 auto settings_of(const Host& host) {

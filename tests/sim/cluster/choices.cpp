@@ -18,6 +18,10 @@ std::optional<Endpoint> weighted_server(const ipvs::Table& table, const ipvs::Se
 
 }  // namespace
 
+bool is_master_of_first(const Host& host) {
+    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
+}
+
 bool is_master_of_all(const Host& host) {
     return !host.routers.empty() && std::ranges::all_of(host.routers, [](const auto& entry) {
         return entry.second.machine.state() == vrrp::State::master;

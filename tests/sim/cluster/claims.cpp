@@ -11,10 +11,6 @@
 namespace lvs::sim {
 namespace {
 
-bool may_claim(const Host& host) {
-    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
-}
-
 bool has_claim_alert(const Host& host) {
     return std::ranges::count(host.daemon->status().daemon.alerts, status::AlertKind::claim, &status::Alert::kind) != 0;
 }
@@ -25,7 +21,7 @@ void Daemon::reconcile_claims(const director::ClaimRuns& runs) {
     const auto before = std::exchange(claims_, runs);
     for (const auto& run : runs) {
         if (before.contains(run.first)) continue;
-        if (!may_claim(host_)) world_.fail(host_, "a backup claims the address");
+        if (!is_master_of_first(host_)) world_.fail(host_, "a backup claims the address");
         ++world_.provider.requests;
         world_.say(&host_, "asks the provider");
         const bool fails = world_.provider.fails || world_.provider.refused.contains(host_.number);
@@ -80,11 +76,11 @@ void World::run_claims() {
     wait(25s);
 
     // The address moves while all claims fail, and a new master has its alert only when its claim has ended.
-    const auto is_claiming = [&](const Host& host) { return may_claim(host) && !has_claim_alert(host); };
+    const auto is_claiming = [&](const Host& host) { return is_master_of_first(host) && !has_claim_alert(host); };
     for (const auto end = now + provider.slowest + 1s; now < end && std::ranges::any_of(hosts, is_claiming);)
         wait(100ms);
     for (const auto& host : hosts)
-        if (has_claim_alert(host) != may_claim(host)) fail(host, "the alerts do not fit the failed claims");
+        if (has_claim_alert(host) != is_master_of_first(host)) fail(host, "the alerts do not fit the failed claims");
 
     // The directors try in turn, and each begins its pauses anew.
     if (provider.requests > 5 + 5 * hosts.size()) fail(only_master(), "a failed claim is repeated too fast");

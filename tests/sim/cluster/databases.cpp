@@ -31,10 +31,6 @@ Endpoint database_at(std::size_t number) {
     return {server_address(static_cast<std::int64_t>(number) + 1), 80};
 }
 
-bool has_clients(const Host& host) {
-    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
-}
-
 // -1: the server is not in the kernel's table, so it has no sessions.
 std::int32_t weight_in(const Host& host, std::size_t number) {
     for (const auto& [key, service] : host.table)
@@ -165,7 +161,7 @@ void Database::tick(Host& host) {
 
 void Database::check_tables() {
     for (const auto& host : world_.hosts) {
-        if (!has_clients(host)) continue;
+        if (!is_master_of_first(host)) continue;
         for (std::size_t number = 0; number < servers_.size(); ++number)
             if (servers_[number].is_deposed && servers_[number].condition == ServerCondition::fine &&
                 weight_in(host, number) >= 0)
@@ -194,7 +190,7 @@ void Database::check_alerts() {
 }
 
 void Database::await_clients(Duration longest) {
-    const auto serves = [this](const Host& host) { return has_clients(host) && weight_in(host, primary_) > 0; };
+    const auto serves = [this](const Host& host) { return is_master_of_first(host) && weight_in(host, primary_) > 0; };
     for (const auto end = world_.now + longest; std::ranges::none_of(world_.hosts, serves); world_.wait(50ms))
         if (world_.now > end) world_.fail(world_.hosts.front(), "the clients do not reach the primary in time");
 }

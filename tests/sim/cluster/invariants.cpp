@@ -70,6 +70,15 @@ bool has_right_servers(const model::VirtualService& service, const status::Servi
     return healthy.empty() || used == healthy.begin()->second;
 }
 
+// A healthy cluster has no alert. But overrides and checks that cannot pass take servers out, and a file can give a
+// server one tier by its name and another by its address.
+bool is_expected(const status::Alert& alert, const model::ListFaults& list_faults) {
+    if (alert.kind == status::AlertKind::server_down || alert.kind == status::AlertKind::service_down) return true;
+
+    const auto is_shown = [&alert](const std::string& conflict) { return alert.detail.contains(conflict); };
+    return std::ranges::any_of(list_faults.conflicts, is_shown);
+}
+
 }  // namespace
 
 std::pair<const model::VirtualService*, const model::RealServer*> find_server(
@@ -121,7 +130,9 @@ void World::on_config(Host& host) {
         const auto may_fail = [this](const model::RealServer& server) {
             return !works(server, server.address) || starts_down(server);
         };
-        const bool removes = service.on_failure == model::OnFailure::remove;
+        // Persistent clients would stay with a failed server, so lvsd removes that whatever `on_failure` says.
+        const auto harm = model::harm_of_weight0(service, config.global.expire_quiescent_template);
+        const bool removes = service.on_failure == model::OnFailure::remove || harm == model::ZeroHarm::keeps_sessions;
         const bool cuts = (removes && std::ranges::any_of(service.servers, may_fail)) ||
                           model::refuses_at_zero(service) || service.select == model::Select::one ||
                           service.active == model::Active::master || service.runs_on(model::Planes::proxy);
@@ -451,12 +462,8 @@ void World::check_settled(Host& host) {
     if (config_.cluster.channel && std::ranges::count_if(host.daemon->members(), agrees) + 1 != std::ssize(hosts))
         fail(host, "another director is missing on the cluster link, or differs");
 
-    // A healthy cluster has no alert. But overrides and checks that cannot pass take servers out, and a file can give a
-    // server one tier by its name and another by its address.
-    std::set expected{status::AlertKind::server_down, status::AlertKind::service_down};
-    if (!list_faults.conflicts.empty()) expected.insert(status::AlertKind::host_name);
     for (const auto& alert : host.daemon->status().daemon.alerts)
-        if (!expected.contains(alert.kind)) fail(host, "alert: " + alert.summary);
+        if (!is_expected(alert, list_faults)) fail(host, "alert: " + alert.summary);
 }
 
 void World::check_masters() {

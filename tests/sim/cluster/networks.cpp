@@ -13,10 +13,6 @@ namespace {
 
 const IpAddress kGateway = IpAddress::from_v4(0xc00002feU);
 
-bool holds_address(const Host& host) {
-    return !host.routers.empty() && host.routers.begin()->second.machine.state() == vrrp::State::master;
-}
-
 bool has_cluster_alert(const Host& host) {
     return std::ranges::count(host.daemon->status().daemon.alerts, status::AlertKind::cluster, &status::Alert::kind) !=
            0;
@@ -171,9 +167,9 @@ void World::resume_in_warden(Host& host) {
 // ---- the rules --------------------------------------------------------------------------------------------
 
 Host& World::only_master() {
-    const auto count = std::ranges::count_if(hosts, holds_address);
+    const auto count = std::ranges::count_if(hosts, is_master_of_first);
     if (count != 1) fail(hosts.front(), fmt::format("{} masters, although the directors can talk", count));
-    return *std::ranges::find_if(hosts, holds_address);
+    return *std::ranges::find_if(hosts, is_master_of_first);
 }
 
 // Lets time pass. A move may take two messages, and with a witness a few more.
@@ -182,7 +178,7 @@ int World::count_moves(Duration time) {
     const auto* master = &only_master();
     for (const auto end = now + time; now < end;) {
         wait(20ms);
-        if (std::ranges::count_if(hosts, holds_address) != 1) wait(config_.cluster.witness ? 20ms : 3ms);
+        if (std::ranges::count_if(hosts, is_master_of_first) != 1) wait(config_.cluster.witness ? 20ms : 3ms);
         if (&only_master() != master) ++moves;
         master = &only_master();
     }
@@ -259,9 +255,9 @@ void World::try_dead_master() {
     lose_power(master);
     const auto limit = vrrp::master_down_interval(vrrp::Version::v3, Priority::of(100), role.interval);
     wait(Time(role.last_sent.time_since_epoch()) + limit + (config_.cluster.witness ? 20ms : 5ms) - now);
-    if (std::ranges::none_of(hosts, holds_address)) fail(master, "the cluster link delays a failover");
+    if (std::ranges::none_of(hosts, is_master_of_first)) fail(master, "the cluster link delays a failover");
     for (const auto& host : hosts)
-        if (holds_address(host) && without_servers.contains(host.number))
+        if (is_master_of_first(host) && without_servers.contains(host.number))
             fail(host, "it has no servers, and takes over before a backup that has some");
 }
 

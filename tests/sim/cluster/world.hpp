@@ -227,14 +227,16 @@ struct Host {
     std::map<std::vector<ipvs::ServiceKey>, std::string> names;  // the services have had these last
     std::map<ipvs::ServiceKey, Duration> shortest_drain;         // in all configurations so far
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> removed;     // by a reload that has not reached the kernel yet
-    std::set<ipvs::ServiceKey> removing;                         // have had `on_failure = "remove"`
+    std::set<ipvs::ServiceKey> removing;                         // have had settings that remove a failed server
     std::set<std::pair<ipvs::ServiceKey, Endpoint>> listed;      // lvsd knows the sessions of these servers
     std::uint64_t last_serial = 0, role_changes = 0;
     std::optional<Time> foreign_change;  // the last one
     bool had_bad_disk = false, had_no_module = false, may_have_lost_state = false, has_crashed = false;
 };
 
+// These ask the host's virtual routers. Both are false if it has none.
 [[nodiscard]] bool is_master_of_all(const Host& host);
+[[nodiscard]] bool is_master_of_first(const Host& host);
 
 // A driver whose calls are functions. The simulated world does not notice those that are empty.
 template <class Effects = std::variant<std::monostate>>
