@@ -37,9 +37,9 @@ HOSTS = {"d1": 2, "d2": 3}
 COMMANDS = ("10.77.0.2", 7000)
 IPVS_ENDS, ROUTE_END = [f"{DR_VIP}:80", f"{NAT_VIP}:80"], f"{DR_VIP}:8080"
 PATIENCE_S = 180
-# Under emulation a restart takes longer than the default lease.
+# Under emulation a restart takes longer than the default leases.
 CONFIG = f"""
-global = {{ restart_lease = "60s", max_removed_percent = 60, track_self_check = true }}
+global = {{ restart_lease = "60s", proxy_restart_lease = "50s", max_removed_percent = 60, track_self_check = true }}
 cluster.key_file = "/etc/lvsd/cluster.key"
 [virtual_router.web]
 interface = "eth0"
