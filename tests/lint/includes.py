@@ -78,6 +78,9 @@ EXCEPTIONS = [
 # include -> the only files that may have it: costly to compile, or to be replaced in one place.
 ONLY_IN = [(re.compile(r"toml"), "lvsd/config/parse*.cpp"), (re.compile(r".*\.pb\.h$|google/protobuf/"), "*.cpp")]
 
+# Headers that compile on only one release of Debian, and why.
+BROKEN = {"fmt/chrono.h": "clang 22 refuses that of fmt 10.1.1 in Debian 13; format times with std::format"}
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 
@@ -114,6 +117,8 @@ def check_local(root: Path, path: Path, include: Path) -> str | None:
 
 
 def check_system(path: Path, include: str) -> str | None:
+    if include in BROKEN:
+        return f"do not include <{include}>: {BROKEN[include]}"
     for pattern, owner in ONLY_IN:
         if pattern.match(include) and not fnmatch(path, owner):
             return f"only {owner} may include <{include}>"
@@ -179,6 +184,7 @@ PLANTED = [
     ("#include <toml++/toml.h>\n", "lvsd/balancing/engine/engine.cpp", "only lvsd/config/parse*.cpp"),
     ("#include <lvsd/cluster/heartbeat/heartbeat.pb.h>\n", "vrrp/vrrp.hpp", "only *.cpp"),
     ('#include "lvsd/balancing/engine/part.hpp"\n', "lvsd/balancing/engine/engine.cpp", "may not include director"),
+    ("#include <fmt/chrono.h>\n", "lvsd/main.cpp", "format times with std::format"),
     ("#include <string>\n", "lvsd/new/new.hpp", "add the part new"),
 ] + [
     (f"#include <{header}>\n", "vrrp/machine.cpp", "vrrp is pure")

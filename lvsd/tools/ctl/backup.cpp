@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // `lvsctl backup`, `restore` and `report`. The program lvsd-backup does the work (lvsd/tools/backup/io/backup.hpp).
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <filesystem>
+#include <format>
 
 #include "lvsd/base/io/this_host.hpp"
 #include "lvsd/tools/ctl/change.hpp"
@@ -40,9 +41,9 @@ protected:
         if (context.json) return report_json(done.out);
 
         const auto summary = boost::json::parse(done.out);
-        const auto taken = static_cast<std::time_t>(summary.at("taken_us").as_int64() / 1'000'000);
-        auto text = fmt::format("{} the state of {} as of {:%Y-%m-%d %H:%M} UTC, and these files:\n", verb,
-                                text_of(summary.at("director")), fmt::gmtime(taken));
+        const std::chrono::seconds since_1970(summary.at("taken_us").as_int64() / 1'000'000);
+        auto text = std::format("{} the state of {} as of {:%F %R} UTC, and these files:\n", verb,
+                                text_of(summary.at("director")), std::chrono::sys_seconds(since_1970));
         for (const auto& file : summary.at("files").as_array())
             text += "  " + text_of(file) + '\n';
         for (const auto& note : summary.at("notes").as_array())
@@ -88,7 +89,9 @@ public:
     }
     int run(const Context& context) override {
         if (const auto running = fetch_overview(context.source, {})) use_places_of(*running);
-        if (file_.empty()) file_ = fmt::format("lvsd-report-{:%Y%m%d-%H%M%S}.tar.gz", fmt::gmtime(std::time(nullptr)));
+
+        const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+        if (file_.empty()) file_ = std::format("lvsd-report-{:%Y%m%d-%H%M%S}.tar.gz", now);
         return run_program(context, "report", "Collected",
                            file_ + " has no secrets, but it has addresses and names. Read it before you send it.");
     }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 //
 // The table of `lvsctl certificates`.
-#include <fmt/chrono.h>
 #include <fmt/format.h>
+
+#include <chrono>
+#include <format>
 
 #include "lvsd/tools/ctl/lists.hpp"
 
@@ -11,8 +13,7 @@ namespace {
 
 Cell expiry_cell(status::WallTime expires, status::WallTime now) {
     if (expires == status::WallTime{}) return {"-", Style::warn};
-    const auto seconds = std::chrono::floor<std::chrono::seconds>(expires.time_since_epoch()).count();
-    const auto date = fmt::format("{:%Y-%m-%d}", fmt::gmtime(static_cast<std::time_t>(seconds)));
+    const auto date = std::format("{:%F}", std::chrono::sys_time<std::chrono::nanoseconds>(expires.time_since_epoch()));
     if (expires < now) return {date + " (expired)", Style::bad};
     return {fmt::format("{} ({})", date, short_span(expires - now))};
 }

@@ -4,9 +4,11 @@
 import hashlib
 import io
 import json
+import re
 import shutil
 import subprocess
 import tarfile
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
@@ -99,6 +101,12 @@ def test_all_named_files_come_back_with_owner_and_mode(disk, tmp_path):
     assert disk.is_restored()
     disk.lvsctl("restore", "--config", tmp_path / "other/main.toml", "--state-dir", tmp_path / "other/state")
     assert {"main.toml", "conf.d/café.toml", "state/cluster/index"} <= set(tree(tmp_path / "other"))
+
+
+def test_a_backup_says_when_it_was_taken(disk):
+    said = disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
+    taken = datetime.fromisoformat(re.search(r"as of (\S+ \d\d:\d\d) UTC", said)[1] + "Z")
+    assert abs(datetime.now(UTC) - taken) < timedelta(minutes=10)
 
 
 def test_the_mask_of_an_acl_does_not_become_a_right_of_the_group(disk):

@@ -319,6 +319,10 @@ def test_renew_replaces_one_certificate_even_with_a_deactivated_account(cluster,
     assert director.lvsctl("certificates", "renew", "--wait", WWW).stdout == f"{WWW} has a new certificate.\n"
     wait_for(lambda: client.certificate(WWW) not in (None, www), 10, "clients get it")
     assert client.certificate(SHOP) == shop
+
+    expires = time.gmtime(listed(director)[SHOP]["expires_us"] // 1_000_000)
+    assert time.strftime(" %F (", expires) in director.lvsctl("certificates").stdout
+
     assert director.json("certificates", "renew", "--wait") == {
         "action": "renew",
         "hosts": [SHOP, WWW],

@@ -2,12 +2,13 @@
 //
 // `lvsctl report`. Nothing is filtered by its words: each source is public as a whole, or its type says who may read
 // it. A source that fails leaves its error in its file, because a report is needed most when lvsd does not run.
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <boost/json.hpp>
+#include <chrono>
 #include <filesystem>
+#include <format>
 
 #include "checkers/checkers.hpp"
 #include "lvsd/base/io/program.hpp"
@@ -92,8 +93,8 @@ std::string public_journal(const std::string& json_lines) {
         const bool is_event = !field("LVSD_SEQUENCE").empty() && field("LVSD_EVENT") != ev::reload_refused.name;
         const bool is_of_systemd = field("_PID") == "1" || !field("COREDUMP_UNIT").empty();
         const auto seconds = parse_number(field("__REALTIME_TIMESTAMP")).value_or(0) / 1'000'000;
-        text += fmt::format("{:%Y-%m-%dT%H:%M:%S}Z {} {}: {}\n", fmt::gmtime(static_cast<std::time_t>(seconds)),
-                            field("_COMM"), field("LVSD_EVENT"),
+        const std::chrono::sys_seconds time{std::chrono::seconds(seconds)};
+        text += std::format("{:%FT%T}Z {} {}: {}\n", time, field("_COMM"), field("LVSD_EVENT"),
                             is_event || is_of_systemd ? field("MESSAGE") : std::string(kHidden));
     }
     return text.empty() ? "The journal has no entry of lvsd.service that this user may read.\n" : text;
