@@ -76,6 +76,7 @@ ClusterAgent::ClusterAgent(Time now, Start& start, Files& files)
     if (cluster::is_clone(store, self, start.addresses)) replica_.mark_as_clone();
 
     replica_.restore(cluster::Topic::shared, store.taken, store.shared);
+    if (start.is_store_spare) replica_.on_stored(cluster::Topic::shared, {});  // no change of the key may rely on it
     history_ = cluster::History(std::move(store.history), store.disk);
 
     const auto& handoff = start.former.handoff;
@@ -84,7 +85,7 @@ ClusterAgent::ClusterAgent(Time now, Start& start, Files& files)
 
     store_.owner = store.owner;
     store_.derived = {replica_.shared().generation(), history_.generation()};
-    if (!start.store_damage.empty()) store_.retry = now;  // writes the missing files
+    if (start.is_store_spare || !start.store_damage.empty()) store_.retry = now;  // writes the missing files
 }
 
 void ClusterAgent::configure(Time now) {
@@ -225,6 +226,11 @@ void ClusterAgent::on_stored(Time now, const ClusterStored& stored) {
     store_.since = now;
     store_.retry = stored.error.empty() ? std::nullopt : std::optional(now + kStoreRetry);
     store_.failure.set(stored.error);
+}
+
+// This last attempt also removes the spare copy, unless lvsd restarts.
+void ClusterAgent::on_phase(Time now, Phase phase) {
+    if (phase == Phase::stopping && !store_failure().empty()) store_.retry = now;
 }
 
 bool ClusterAgent::is_history_stored(Time now) const {

@@ -114,6 +114,7 @@ public:
     // The result is empty if there are no other members.
     [[nodiscard]] std::vector<std::string> unknown_directors(const Files& files) const;
 
+    void on_phase(Time now, Phase phase) override;
     [[nodiscard]] Deadline deadline() const override;
     [[nodiscard]] Deadline deadline_in_any_phase() const override;
     void describe(Readings& readings) const override;

@@ -48,8 +48,8 @@ struct Desired : DesiredPhase,
         return is_ending() ? ending.detaches && routers.generation != 0 : phase >= Phase::taking_over;
     }
 
-    // Returns true if a handoff that the state directory refuses goes to the runtime directory. A stop leaves nothing
-    // there.
+    // Returns true if a handoff or a store that the state directory refuses goes to the runtime directory. A stop
+    // leaves nothing there.
     [[nodiscard]] bool allows_spare() const { return !is_ending() || ending.is_restart; }
 
     // Returns true while the service manager should know lvsd as ready.

@@ -81,8 +81,9 @@ struct Start {
     std::string seed{};      // 32 random bytes
     std::string tls_seed{};  // 32 others, which Tls takes away
     cluster::Store store{};
-    std::string store_damage{};  // why `store` is incomplete; empty: it is whole
-    std::uint64_t machine = 0;   // a hash of the machine's identifiers
+    bool is_store_spare = false;  // the state directory has refused it, so a reboot would lose it
+    std::string store_damage{};   // why `store` is incomplete; empty: it is whole
+    std::uint64_t machine = 0;    // a hash of the machine's identifiers
     cluster::InterfaceAddresses addresses{};
 };
 

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <ranges>
 
 #include "lvsd/base/io/runtime.hpp"
@@ -126,6 +128,14 @@ std::optional<Permissions> permissions_of(const std::string& path) {
 
     const auto& about = resolved->about;
     return Permissions{.mode = about.st_mode & 0777U, .owner = {{about.st_uid, about.st_gid}}, .acl = acl};
+}
+
+bool is_in_own_folder(const std::string& path) {
+    const auto folder = std::filesystem::path(path).replace_filename(".");
+    struct stat about {};
+    if (::stat(folder.c_str(), &about) != 0) return false;
+
+    return about.st_uid == ::geteuid() && (about.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
 mode_t without_group_rights(mode_t mode) {

@@ -25,6 +25,10 @@ struct Permissions {
 // Returns the permissions of a file or a folder. Absent: it does not exist, or cannot be reached.
 [[nodiscard]] std::optional<Permissions> permissions_of(const std::string& path);
 
+// Returns true if the folder of `path` belongs to this process's user, and nobody else may write there. In a folder such
+// as /tmp, another user could have planted the file.
+[[nodiscard]] bool is_in_own_folder(const std::string& path);
+
 // Returns the mode for a copy that cannot get the group or the ACL. It gives the group no more than everybody has.
 [[nodiscard]] mode_t without_group_rights(mode_t mode);
 

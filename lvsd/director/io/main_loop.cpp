@@ -133,6 +133,10 @@ Result<void> MainLoop::open_bus(const model::Config& config) {
     return {};
 }
 
+Places MainLoop::places() const {
+    return {options_.config_path, options_.state_dir, spare_store_dir(options_.socket_path)};
+}
+
 Start MainLoop::recover_start(config::Loaded loaded) {
     if (const auto finished = cluster::finish_install(options_.config_path, options_.state_dir); !finished)
         log(Level::error, ev::start, "the files of the last apply are incomplete: " + to_string(finished.error()));
@@ -150,9 +154,11 @@ Start MainLoop::recover_start(config::Loaded loaded) {
                     .machine = machine_identity(),
                     .addresses = preflight::read_addresses()};
 
-    auto [store, damaged] = cluster::read_store(options_.state_dir, recovered.config.files.bundle);
-    recovered.store = std::move(store);
-    recovered.store_damage = cluster::set_aside(options_.state_dir, damaged);
+    auto on_disk = cluster::read_store(options_.state_dir, recovered.config.files.bundle);
+    auto spare = read_spare_store(places().spare_dir);
+    recovered.is_store_spare = spare.has_value();
+    recovered.store = std::move(spare).value_or(std::move(on_disk.store));
+    recovered.store_damage = cluster::set_aside(options_.state_dir, on_disk.damaged);
 
     for (const auto& router : recovered.config.loaded.config->routers)
         for (const auto family : {Family::ipv4, Family::ipv6})

@@ -68,7 +68,7 @@ private:
     [[nodiscard]] StatusPublisher::Snapshot publish(const StatusPublisher::Wanted& wanted);
     [[nodiscard]] status::Snapshot read_status(const StatusPublisher::Wanted& wanted);
 
-    [[nodiscard]] Places places() const { return {options_.config_path, options_.state_dir}; }
+    [[nodiscard]] Places places() const;
     [[nodiscard]] const Desired& desired() const { return director_->desired(); }
 
     asio::io_context& io_;

@@ -103,6 +103,15 @@ def test_all_named_files_come_back_with_owner_and_mode(disk, tmp_path):
     assert {"main.toml", "conf.d/café.toml", "state/cluster/index"} <= set(tree(tmp_path / "other"))
 
 
+def test_a_restore_removes_the_spare_store_that_would_win_over_it(disk):
+    shutil.rmtree(disk.root)
+    spare = disk.root / "socket.store"
+    (spare / "cluster").mkdir(parents=True)
+
+    disk.lvsctl("restore")
+    assert not spare.exists()
+
+
 def test_a_backup_says_when_it_was_taken(disk):
     said = disk.lvsctl("backup", "--config", disk.root / "etc/lvsd.toml", "--state-dir", disk.root / "state")
     taken = datetime.fromisoformat(re.search(r"as of (\S+ \d\d:\d\d) UTC", said)[1] + "Z")

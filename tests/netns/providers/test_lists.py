@@ -151,6 +151,32 @@ def test_both_directors_boot_without_the_source_and_serve_with_one_alert(site):
         wait_for(lambda: [each.split(":")[0] for each in member.alerts()] == ["server-list"], 30, "it has one alert")
 
 
+@pytest.mark.parametrize("recovers", [False, True], ids=["stop", "recovery"])
+def test_a_list_that_the_state_directory_refuses_outlives_a_restart_without_its_source(site, recovers):
+    first, second = site.members
+    assert second.stop() == 0  # it would know the list
+    obstacle = first.state / "cluster/index.new"
+    wait_for(lambda: obstacle.mkdir() is None, 20, "no write is under way")
+    site.pods.start("web", B)
+    site.list(B)
+    site.wait_reply(Reply("web", B))
+
+    site.file.unlink()
+    wait_for(lambda: first.evidence("server-list"), 30, "it misses the file")
+    first.restart()
+    wait_for(lambda: first.evidence("server-list") and first.evidence("state-file"), 30, "it has both alerts again")
+    assert list(first.servers("web")) == [f"{B}:{POD_PORT}"]
+
+    spare = Path(f"{first.socket}.store")
+    assert spare.exists()
+    if recovers:
+        obstacle.rmdir()
+        wait_for(lambda: not first.evidence("state-file"), 30, "the state directory works again")
+    else:
+        assert first.stop() == 0
+    assert not spare.exists()
+
+
 def test_a_script_replaces_the_own_list_on_both_directors(site):
     site.pods.start("batch", B)
     assert site.set_servers(f"# the new one\n{B}:{POD_PORT} 2\n").returncode == 0

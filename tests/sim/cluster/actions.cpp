@@ -361,6 +361,7 @@ void World::lose_power(Host& host) {
     host.trackers.clear();
     host.warden.reset();
     host.spare.reset();
+    host.spare_store.reset();
     end(host);
 }
 

@@ -45,6 +45,7 @@ Daemon::Daemon(World& world, Host& host)
         .name = fmt::format("d{}", host.number),
         .seed = fmt::format("start {} of d{} at {}", host.starts, host.number, world.now.time_since_epoch().count()),
         .store = std::move(store),
+        .is_store_spare = host.spare_store.has_value(),
         .machine = host.id()};
     started_ = world.now;
     resumes_ = start.resumes;

@@ -152,9 +152,11 @@ void Daemon::watch_certificates(const director::Files&) {
 }
 
 cluster::Store Daemon::read_store() const {
-    if (!host_.store) return {};
-    const auto read_blob = [this](std::uint64_t hash) { return host_.store->blobs.at(hash)->text; };
-    return cluster::parse_store(host_.store->index, read_blob, world_.now, machine().wall_offset_ns).value();
+    const auto& files = host_.spare_store ? host_.spare_store : host_.store;
+    if (!files) return {};
+
+    const auto read_blob = [&files](std::uint64_t hash) { return files->blobs.at(hash)->text; };
+    return cluster::parse_store(files->index, read_blob, world_.now, machine().wall_offset_ns).value();
 }
 
 // While a write runs, only the newest one waits.
@@ -164,9 +166,12 @@ void Daemon::write_store(const director::Versioned<cluster::Store>& store) {
     is_storing_ = true;
     after(world_.delay(host_.disk == Host::Disk::slow ? 6s : 20ms),
           [this, files = cluster::print_store(store.value, machine().wall_offset_ns), number = store.generation] {
-              if (host_.disk != Host::Disk::full) host_.store = files;
+              const bool is_full = host_.disk == Host::Disk::full;
+              if (!is_full) host_.store = files;
+              host_.spare_store = is_full && desired().allows_spare() ? std::optional(files) : std::nullopt;
+
               is_storing_ = false;
-              handle(director::ClusterStored{number, host_.disk == Host::Disk::full ? "no space" : ""});
+              handle(director::ClusterStored{number, is_full ? "no space" : ""});
               if (desired().store.generation != number) write_store(desired().store);
           });
 }

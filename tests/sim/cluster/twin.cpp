@@ -54,8 +54,7 @@ std::vector<std::string> World::run_twin(const std::vector<Action>& actions, boo
     if (std::ranges::any_of(host.daemon->desired().handoff->overrides, expires))
         return {};  // a slow start follows that
 
-    // Only the disk keeps the lists of servers, as docs/limits.md says.
-    dns_fails = delays_.chance(30) && host.disk != Host::Disk::full;
+    dns_fails = delays_.chance(30);
     denies_names = false;  // a denial is news, and a new lvsd would rightly learn it before its twin
     host.downtime = 50ms;
     if (restarts) {

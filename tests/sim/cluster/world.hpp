@@ -199,9 +199,9 @@ struct Host {
     std::optional<std::pair<cluster::Blob, cluster::Blob>> before_edit;  // the files before and for an open apply
     std::string key;
     CertificateDisk certificates;
-    std::optional<cluster::StoreFiles> store;
+    std::optional<cluster::StoreFiles> store, spare_store;
     Duration clock_error{};                     // the wall clock is wrong by this
-    std::optional<std::string> handoff, spare;  // the spare copy is in memory
+    std::optional<std::string> handoff, spare;  // the spare copies are in memory
     enum class Disk : std::uint8_t { works, full, slow } disk = Disk::works;
 
     // snapshots.cpp. Files have their numbers in World::serials_.

@@ -88,6 +88,7 @@ StoreRead read_store(const std::string& state_dir, const Blob& spare) {
         if (auto store =
                 parse_store(read_file(directory + name).value_or(""), read_blob, monotonic_now(), wall_offset_ns())) {
             result.store = *std::move(store);
+            result.has_index = true;
             return result;
         }
         result.damaged.insert(directory + name);

@@ -51,6 +51,7 @@ private:
 struct StoreRead {
     Store store{};                    // all that is intact; empty if there is none
     std::set<std::string> damaged{};  // the paths of the files that are missing or unusable
+    bool has_index = false;           // a usable one
 };
 
 // Reads the store, and changes no file. `spare` may be null; it takes the place of a damaged file with the same

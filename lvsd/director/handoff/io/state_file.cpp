@@ -4,20 +4,13 @@
 #include <fmt/core.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <filesystem>
 #include <utility>
 
+#include "lvsd/base/io/file_transaction.hpp"
 #include "lvsd/base/io/runtime.hpp"
 
 namespace lvs::director {
 namespace {
-
-// In a directory such as /tmp, another user could plant a file with overrides.
-bool is_in_own_directory(const std::string& file) {
-    struct stat about {};
-    return ::stat(std::filesystem::path(file).replace_filename(".").c_str(), &about) == 0 &&
-           about.st_uid == ::geteuid() && (about.st_mode & (S_IWGRP | S_IWOTH)) == 0;
-}
 
 std::string read_boot_id() {
     auto id = read_file("/proc/sys/kernel/random/boot_id").value_or("unknown");
@@ -55,7 +48,7 @@ Recovered StateFile::recover_with(Copies copies) {
         return text ? std::optional(std::move(*text)) : std::nullopt;
     };
     copies.file = read(directory_ + "/handoff");
-    if (is_in_own_directory(spare_)) copies.spare = read(spare_);
+    if (is_in_own_folder(spare_)) copies.spare = read(spare_);
 
     auto recovered = recover(copies, {boot_id_, wall_offset_ns()});
     if (!recovered.damage.empty()) recovered.damage = directory_ + "/handoff: " + recovered.damage;
@@ -105,7 +98,7 @@ void StateFile::write(Write next) {
         auto written = write_file_atomically(directory + "/handoff", text);
         if (written || !allows_spare)
             ::unlink(spare.c_str());
-        else if (is_in_own_directory(spare))
+        else if (is_in_own_folder(spare))
             (void)write_file_atomically(spare, text);  // the alert about the state directory is raised in any case
         return written ? Result<Stamp>(stamp_of(directory)) : std::unexpected(written.error());
     };

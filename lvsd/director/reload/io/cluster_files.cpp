@@ -4,6 +4,8 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <filesystem>
+
 #include "lvsd/base/io/file_transaction.hpp"
 #include "lvsd/base/io/runtime.hpp"
 #include "lvsd/cluster/replication/io/bundle_files.hpp"
@@ -37,7 +39,32 @@ FilesWritten write_files(const WriteFiles& wanted, const Places& places) {
     return notes ? FilesWritten{"", *std::move(notes)} : FilesWritten{to_string(notes.error())};
 }
 
+// The spare copy is gone before a success is reported, so it is never older than a store that counts as written.
+Result<void> write_store_or_spare(const cluster::Store& store, const Places& places, bool allows_spare) {
+    auto written = cluster::write_store(places.state_dir, store);
+    if (!is_in_own_folder(places.spare_dir)) return written;
+
+    std::error_code ignored;
+    if (written || !allows_spare)
+        std::filesystem::remove_all(places.spare_dir, ignored);
+    else
+        (void)cluster::write_store(places.spare_dir, store);  // the state directory raises an alert in any case
+    return written;
+}
+
 }  // namespace
+
+std::string spare_store_dir(const std::string& socket_path) {
+    return socket_path + ".store";
+}
+
+std::optional<cluster::Store> read_spare_store(const std::string& spare_dir) {
+    if (!is_in_own_folder(spare_dir)) return std::nullopt;
+
+    auto read = cluster::read_store(spare_dir);
+    if (!read.has_index || !read.damaged.empty()) return std::nullopt;
+    return std::move(read.store);
+}
 
 bool is_missing(const Result<std::string>& key) {
     return key ? key->empty() : key.error().code == std::errc::no_such_file_or_directory;
@@ -77,9 +104,9 @@ void ClusterFiles::store(const Versioned<cluster::Store>& next) {
     on_disk_ = revision;
 
     store_worker_.run(
-        [store = next.value, directory = places_.state_dir, has_other_files] {
-            if (has_other_files) cluster::remove_journal(directory);
-            return cluster::write_store(directory, store);
+        [store = next.value, places = places_, has_other_files, allows_spare = allows_spare_] {
+            if (has_other_files) cluster::remove_journal(places.state_dir);
+            return write_store_or_spare(store, places, allows_spare);
         },
         [this, generation = next.generation](const Result<void>& written) {
             is_storing_ = false;

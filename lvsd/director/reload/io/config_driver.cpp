@@ -14,6 +14,7 @@ ConfigDriver::ConfigDriver(asio::io_context& loop, const Places& places, const L
       }) {}
 
 void ConfigDriver::reconcile(const Desired& desired) {
+    if (!desired.allows_spare()) writer_.forbid_spare();
     if (applied_.is_due(desired.store)) writer_.store(desired.store);
     if (!desired.is_running()) return;
 

@@ -363,7 +363,11 @@ Result<Summary> carry_out(Plan plan, const Request& request) {
     if (const auto done = transaction.commit(); !done) return std::unexpected(done.error());
 
     cluster::remove_journal(plan.state_dir);
-    std::filesystem::remove(request.socket + ".handoff");  // the spare copy would win over the restored one
+
+    // The spare copies would win over the restored files.
+    std::filesystem::remove(request.socket + ".handoff");
+    std::filesystem::remove_all(director::spare_store_dir(request.socket));
+
     std::filesystem::rename(cluster::restore_mark(plan.state_dir), cluster::restore_record(plan.state_dir));
     sync_directory_of(cluster::restore_mark(plan.state_dir));
     return plan.summary;
